@@ -113,7 +113,11 @@ export class Audit {
   changed({ account, address }: ForwardCaller, words: readonly string[], count: number): void {
     const user = shown(account.user?.name ?? '')
     const command = words.map(word => shown(Buffer.from(word).latin1Slice()))
-    const changes = getOrMake(account.usage.audited, `${words[0]}|${words[1]}`, () => new TokenBucket())
+    const changes = getOrMake(
+      account.usage.audited,
+      `${words[0]}|${words[1]}`,
+      () => new TokenBucket(),
+    )
     const line = { user, address, door: 'admin', command }
     this.#log({ origin: 'users', line }, `${count} jobs`, changes, CHANGES_PER_SECOND)
   }

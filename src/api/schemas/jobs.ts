@@ -156,7 +156,10 @@ export const JobQueue = z.object({
 export type JobQueue = z.infer<typeof JobQueue>
 
 const Filter = z.strictObject({
-  tenant: z.string().optional().describe('Only the jobs of this tenant. The empty name stands for those without one.'),
+  tenant: z
+    .string()
+    .optional()
+    .describe('Only the jobs of this tenant. The empty name stands for those without one.'),
   idPrefix: z.string().optional().describe('Only the jobs whose `id` begins with this.'),
   errorContains: z.string().optional().describe('Only the jobs whose `error` contains this.'),
 })
@@ -222,7 +225,9 @@ export const TenantStatus = z
     waiting: Count.describe('Its jobs that wait for their turn, their order or a retry.'),
     running: Count,
     dead: Count,
-    oldestWaitMs: Count.nullable().describe('How long ago its oldest waiting job was added or became due.'),
+    oldestWaitMs: Count.nullable().describe(
+      'How long ago its oldest waiting job was added or became due.',
+    ),
     settings: TenantLimits.extend({
       pausedForMs: Count.nullable().describe('The rest of a pause that has an end.'),
     }).describe('The limits that apply to it.'),
@@ -235,7 +240,9 @@ export const TenantPage = z.object({
   next: z.string().nullable().describe('The value of `after` for the next page.'),
   incomplete: z
     .boolean()
-    .describe('A shard is still counting, so counts may be wrong and tenants missing. The next request goes on.'),
+    .describe(
+      'A shard is still counting, so counts may be wrong and tenants missing. The next request goes on.',
+    ),
 })
 
 export const WaitQuery = z.object({ timeoutMs: Count.max(300_000).default(30_000), tenant: Tenant })

@@ -179,7 +179,11 @@ export class JobService {
     })
   }
 
-  listTenants(caller: JobCaller, request: OfQueue & TenantsRequest, done: Done<TenantList>): Cancel {
+  listTenants(
+    caller: JobCaller,
+    request: OfQueue & TenantsRequest,
+    done: Done<TenantList>,
+  ): Cancel {
     const fault =
       rangeFault('the size of a page', request.pageSize, 0, PAGE_JOBS_MAX) ??
       this.#pageFault(request)

@@ -232,7 +232,14 @@ export class Lookups {
     const read = (index: number, cursor: string, count: number, end: Done<Reply>): void =>
       this.#readPage(request, outage, index, [cursor, String(count), 'NEWEST'], end)
     mergeNewestFirst(
-      { layout, size: pageSize || PAGE_JOBS_DEFAULT, token, allowPartial, read, ...streamsFor(layout, request.filter) },
+      {
+        layout,
+        size: pageSize || PAGE_JOBS_DEFAULT,
+        token,
+        allowPartial,
+        read,
+        ...streamsFor(layout, request.filter),
+      },
       onSuccess(done, ({ jobs, nextPageToken, missing }) =>
         done({
           jobs: jobs.map(({ index, job }) => this.#jobIn(index, job) as JobInfo),

@@ -282,6 +282,11 @@ export interface JobServiceListTenantsResponse {
   tenants: TenantStatus[];
   /** Empty after the last page. */
   nextPageToken: string;
+  /**
+   * A shard is still counting its dead or unread jobs, so counts may be wrong and tenants missing. The next call goes
+   * on counting.
+   */
+  incomplete: boolean;
 }
 
 /** Request message for JobService.RetryMatching. */
@@ -296,7 +301,7 @@ export interface JobServiceRetryMatchingRequest {
     | undefined;
   /** The group whose view of the jobs counts; `workers` if empty. */
   group: string;
-  /** Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone. */
+  /** Empty at first, and then `next_page_token` until that is empty. Jobs that come meanwhile may be left alone. */
   pageToken: string;
 }
 
@@ -312,7 +317,7 @@ export interface JobServiceRetryMatchingResponse {
 export interface JobServiceRemoveMatchingRequest {
   /** The queue's name. */
   queue: string;
-  /** Any state; required. */
+  /** Any state, but for a further group only dead; required. */
   state: JobState;
   /** Required. An empty one fits all jobs. */
   filter:
@@ -320,7 +325,7 @@ export interface JobServiceRemoveMatchingRequest {
     | undefined;
   /** The group whose view of the jobs counts; `workers` if empty. */
   group: string;
-  /** Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone. */
+  /** Empty at first, and then `next_page_token` until that is empty. Jobs that come meanwhile may be left alone. */
   pageToken: string;
 }
 
@@ -2426,7 +2431,7 @@ export const JobServiceListTenantsRequest: MessageFns<JobServiceListTenantsReque
 };
 
 function createBaseJobServiceListTenantsResponse(): JobServiceListTenantsResponse {
-  return { tenants: [], nextPageToken: "" };
+  return { tenants: [], nextPageToken: "", incomplete: false };
 }
 
 export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResponse> = {
@@ -2436,6 +2441,9 @@ export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResp
     }
     if (message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.incomplete !== false) {
+      writer.uint32(24).bool(message.incomplete);
     }
     return writer;
   },
@@ -2469,6 +2477,14 @@ export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResp
             message.nextPageToken = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.incomplete = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2491,6 +2507,7 @@ export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResp
         : isSet(object.next_page_token)
         ? globalThis.String(object.next_page_token)
         : "",
+      incomplete: isSet(object.incomplete) ? globalThis.Boolean(object.incomplete) : false,
     };
   },
 
@@ -2502,6 +2519,9 @@ export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResp
     if (message.nextPageToken !== "") {
       obj.nextPageToken = message.nextPageToken;
     }
+    if (message.incomplete !== false) {
+      obj.incomplete = message.incomplete;
+    }
     return obj;
   },
 
@@ -2512,6 +2532,7 @@ export const JobServiceListTenantsResponse: MessageFns<JobServiceListTenantsResp
     const message = createBaseJobServiceListTenantsResponse();
     message.tenants = object.tenants?.map((e) => TenantStatus.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
+    message.incomplete = object.incomplete ?? false;
     return message;
   },
 };

@@ -42,7 +42,7 @@ export function parseListCursor(text: string): ListCursor | null {
 }
 
 export function backlogText({ tenant, entryId }: BacklogPlace): string {
-  return `_${Buffer.from(tenant, 'latin1').hexSlice()}_${formatId(entryId)}`
+  return `_${Buffer.from(tenant, 'latin1').toString('hex')}_${formatId(entryId)}`
 }
 
 export function endsText({ first, second }: Ends): string {
@@ -51,5 +51,5 @@ export function endsText({ first, second }: Ends): string {
 
 /** The cursor of XJOB TENANTS for the tenants after this one, whose name is latin1. */
 export function cursorAfter(tenant: string): string {
-  return `t${Buffer.from(tenant, 'latin1').hexSlice()}`
+  return `t${Buffer.from(tenant, 'latin1').toString('hex')}`
 }

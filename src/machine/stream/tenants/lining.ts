@@ -32,7 +32,9 @@ export function enterLine(
   const order = hashOf(lanes, entry, settings.orderBy)
   // An ordering key belongs to its tenant.
   const hash =
-    order === null || name === '' ? order : (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], name)) >>> 0
+    order === null || name === ''
+      ? order
+      : (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], name)) >>> 0
   const state = hash === null || lanes.headOf(hash) === null ? 'ready' : 'held'
   if (lanes.add(id, hash, state, tenant.number)) group.references?.note(id, group.number)
   return state

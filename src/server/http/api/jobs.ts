@@ -129,10 +129,17 @@ export async function deleteQueue(
 
 function changeMatching(
   action: MatchRequest['action'],
-  { commands, params, query, body: { after, ...body } }: ApiCall<'removeMatchingJobs'>,
+  {
+    commands,
+    params,
+    query,
+    body: { after, ...body },
+  }: Pick<ApiCall<'removeMatchingJobs'>, 'commands' | 'params' | 'query' | 'body'>,
 ): Promise<Matched> {
   const request = { ...query, ...body, action, queue: utf8(params.key), pageToken: after }
-  return commands.changeJobs<Matched>((jobs, caller, done) => jobs.changeMatching(caller, request, done))
+  return commands.changeJobs<Matched>((jobs, caller, done) =>
+    jobs.changeMatching(caller, request, done),
+  )
 }
 
 export const jobHandlers = {

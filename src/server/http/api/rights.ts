@@ -131,7 +131,13 @@ const ONLY_IN_CLUSTER: ReadonlySet<OperationId> = new Set([
 const ONLY_WITH_SLOTS: ReadonlySet<OperationId> = new Set(['moveSlots', 'cancelMove', 'rebalance'])
 
 /** They need cluster version 16. */
-const NEED_TABLES: ReadonlySet<OperationId> = new Set(['shortenJobIds', 'configureTenant', 'listTenants', 'retryMatchingJobs', 'removeMatchingJobs'])
+const NEED_TABLES: ReadonlySet<OperationId> = new Set([
+  'shortenJobIds',
+  'configureTenant',
+  'listTenants',
+  'retryMatchingJobs',
+  'removeMatchingJobs',
+])
 
 function argsOf(command: string, key: Arg): Arg[] {
   return command.split(' ').map(word => (word === 'KEY' ? key : word))
