@@ -87,6 +87,8 @@ export function configureTenant(
     step.state.shared.growth.take(NAMED_BYTES)
   }
   tenants.setOwn(name, own, now)
+  // These limits must also hold in a partition that has no job of another tenant.
+  if (name === '' && Object.keys(own).length > 0) turnOn(step.stream)
   limitsChanged(step, name)
   return null
 }
