@@ -15,6 +15,7 @@ import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
 import { deadLetterKeyOf, noCompanion } from './companions.ts'
 import type { FailureCause } from './counters.ts'
 import { backoffAfter } from './group-settings.ts'
+import { runsAlone } from './last-attempt.ts'
 import { startOf } from './leases.ts'
 import type { Management } from './management.ts'
 import { bytesOfWords, findValue, withNotes } from './notes.ts'
@@ -122,8 +123,11 @@ export function giveBack(
     settle(step, group, id)
     return
   }
+  const lanes = group.management?.lanes
+  const isLast = lanes?.turns && delay === 0 && runsAlone(group, id, step.at)
   group.pending.seek(id)
   group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
+  if (isLast) lanes.turns?.refund(lanes.tenantOf(id))
   moveJob(step, { kind: 'pause', group, entryId: id, until: from + delay })
   step.state.wake(step.key)
 }

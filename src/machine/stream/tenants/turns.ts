@@ -34,6 +34,8 @@ const STRIDE = 720_720
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const turnLimits = { clockEnd: TURN_END / 2, wakesMax: 20_000 }
 
+/** The turn of a tenant that goes before all others, however many jobs it runs. */
+const FIRST = 0
 const NEVER = Number.POSITIVE_INFINITY
 const [HEAD, TENANTS] = [0, 1]
 
@@ -182,7 +184,7 @@ export class Turns {
     const share = isEligible ? tenant.startable : 0
     this.#startable += share - tenant.share
     tenant.share = share
-    tenant.rank = Math.floor(tenant.running / tenant.limits.weight)
+    tenant.rank = tenant.turn === FIRST ? -1 : Math.floor(tenant.running / tenant.limits.weight)
     const leaves = tenant.isEmpty && tenant.number !== 0
     tenant.wakesAt = leaves ? tenant.paidAt : opensAt
     if (isEligible) this.#move(tenant, this.#eligible)
@@ -219,7 +221,8 @@ export class Turns {
     const by = this.#clock - Math.floor(turnLimits.clockEnd / 2)
     const tenants = [...this.#byName.values()].filter(({ since }) => since > 0)
     for (const tenant of tenants) this.#move(tenant, null)
-    for (const tenant of this.#byName.values()) tenant.turn = Math.max(0, tenant.turn - by)
+    for (const tenant of this.#byName.values())
+      if (tenant.turn !== FIRST) tenant.turn = Math.max(FIRST + 1, tenant.turn - by)
     for (const tenant of tenants) this.#move(tenant, this.#eligible)
     this.#clock -= by
   }
@@ -249,6 +252,18 @@ export class Turns {
     this.#clock = Math.max(this.#clock, tenant.turn)
     this.#giveTurn(tenant)
     tenant.debt = afterDeliveries(tenant.debt, tenant.limits, this.#now, 1)
+  }
+
+  /**
+   * Gives back the turn and the token of a last attempt that was released. Its worker has made room for it, and would
+   * otherwise get the jobs of other tenants each time (broker/jobs/work/last-attempts.ts).
+   */
+  refund(tenant: Tenant): void {
+    const { debt, limits } = tenant
+    tenant.debt = { ...debt, amount: Math.max(0, debt.amount - limits.rateMs) }
+    this.#file(tenant)
+    if (tenant.since > 0) tenant.turn = FIRST
+    this.#file(tenant)
   }
 
   /** About how many jobs a read at `now` can start. It is 0 only if there is none. */
