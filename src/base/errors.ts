@@ -319,7 +319,7 @@ export const ERROR_TABLE = {
     grpc: 'INVALID_ARGUMENT',
     retry: 'useless',
     advice:
-      'An entry is not enough for this call, and nothing was changed. Add jobs with an `id` and name them by it, or list the jobs to get their current entries.',
+      'An entry is not enough for this call, and nothing was changed. Add jobs with an `id` and name them by it and by their tenant, or list the jobs to get their current entries.',
   },
   NOT_UPGRADED: {
     word: 'ERR',

@@ -68,7 +68,11 @@ for (const partitions of [undefined, 4]) {
     const job = on('get', 'j9')
     assert.partialDeepStrictEqual(job, { tenant: ODD, state: 'waiting', entry: added[9].entry })
     assert.deepEqual([on('get', 'j9', ''), on('get', 'j9', 'other')], [null, null])
-    const again = site.put([{ ...jobs[9], order: 'x' }, { ...jobs[9], tenant: 'other' }, { id: 'j9' }])
+    const again = site.put([
+      { ...jobs[9], order: 'x' },
+      { ...jobs[9], tenant: 'other' },
+      { id: 'j9' },
+    ])
     assert.deepEqual(
       again.map(({ duplicate }) => duplicate),
       [true, false, false],
@@ -140,11 +144,17 @@ for (const partitions of [undefined, 4]) {
     site.put([{ tenant: ODD, data: '"new"' }])
     const worker = site.timed(5, () => 1)
     site.pass(2_000)
-    assert.deepEqual(worker.jobs.map(({ data }) => String(data)), ['"new"'])
+    assert.deepEqual(
+      worker.jobs.map(({ data }) => String(data)),
+      ['"new"'],
+    )
     worker.die()
     site.put(jobsOf(ODD, 20, i => ({ id: `${i}` })))
     assert.equal(site.call('delete'), true)
-    assert.equal(site.leaders.reduce((sum, { machine }) => sum + machine.keyspace.size, 0), 0)
+    assert.equal(
+      site.leaders.reduce((sum, { machine }) => sum + machine.keyspace.size, 0),
+      0,
+    )
   })
 
   test(`workers cause no log entries while their tenants are paused or out of tokens, ${form}`, () => {
@@ -164,18 +174,27 @@ for (const partitions of [undefined, 4]) {
 
 test('the jobs of one order run once and in order, although their leader dies among the batches', () => {
   const site = new Tenanted('order', undefined, {}, 20)
-  const jobs = jobsOf('a', 300, () => ({ order: 'k' })).map(job => ({ ...job, data: Buffer.from(job.data) }))
+  const jobs = jobsOf('a', 300, () => ({ order: 'k' })).map(job => ({
+    ...job,
+    data: Buffer.from(job.data),
+  }))
   site.at = site.followers('q')[0]
   const worker = site.timed(8, () => 1)
   for (let from = 0; from < jobs.length; from += 30) {
-    const batch = { jobs: jobs.slice(from, from + 30), producer: { ...producer, sequence: from + 1 } }
+    const batch = {
+      jobs: jobs.slice(from, from + 30),
+      producer: { ...producer, sequence: from + 1 },
+    }
     const end = site.begin('add', { ...batch, isBatch: true })
     site.pass(1)
     if (from === 150) kill(site, site.leader('q'))
     assert.ok(end().every(({ entry }) => entry !== undefined))
   }
   site.until('all jobs', () => site.call('describe').counts.done === 300)
-  assert.deepEqual(worker.jobs.map(({ data }) => Number(data)), [...jobs.keys()])
+  assert.deepEqual(
+    worker.jobs.map(({ data }) => Number(data)),
+    [...jobs.keys()],
+  )
 })
 
 test('settings reach their partitions, also one that is made again', () => {
@@ -229,7 +248,11 @@ test("a tenant needs only the queue's rights", () => {
 
 /** The average number of running jobs of `slow`, which take 2 s, and of `fast`, which take 50 ms. */
 function placesOf(site, slow, fast) {
-  for (const [tenant, count] of [[slow, 200], [fast, 3_000]]) site.flood(tenant, count)
+  for (const [tenant, count] of [
+    [slow, 200],
+    [fast, 3_000],
+  ])
+    site.flood(tenant, count)
   const worker = site.timed(20, ({ tenant }) => (tenant === slow ? 2_000 : 50))
   site.pass(3_000)
   const sums = [0, 0]

@@ -36,7 +36,7 @@ test('a row can say all that add can, and a wrong option is rejected by name', a
   const fields = { tenant: `o'brien ü`, absent: null }
   await insert('q', 'full', { timeoutMs: 5_000, keepResult: true, fields, rememberIdsMs: 1 })
   await insert('q', 'none', 'null')
-  await insert('q', 'nulls', { timeoutMs: null, keepResult: false })
+  await insert('q', 'nulls', { timeoutMs: null, keepResult: false, tenant: '' })
   await insert('q', 'later', { delayMs: 3_600_000 })
   for (const queue of ['q', 'wide'])
     for (const rule of [60_000, '0 9 * * *'])
@@ -66,6 +66,9 @@ test('a row can say all that add can, and a wrong option is rejected by name', a
     [{ unique: true }, /unique must be 'unfinished'/],
     [{ unique: 'always' }, /unique must be 'unfinished'/],
     [{ replace: 'yes' }, /replace must be/],
+    [{ tenant: 7 }, /tenant must be/],
+    [{ tenant: 'é'.repeat(33) }, /64 bytes/],
+    [{ fields: { '@tenant': 'x' } }, /field @tenant/],
     [{ partitions: 0 }, /partitions must be/],
     [{ partitions: 65 }, /partitions must be .* to 64/],
     [{ rememberIdsMs: 'long' }, /rememberIdsMs must be/],
@@ -94,6 +97,29 @@ test('a row can say all that add can, and a wrong option is rejected by name', a
   assert.equal((await client.queue('wide').describe()).partitions.length, 3)
   for (const name of ['wide', 'plain'])
     assert.equal((await client.queue(name).get('disagrees'))?.state, 'waiting')
+})
+
+test('rows reach the backlog and the partition of their tenant, which has its own ids', async () => {
+  await upgrade('tenants')
+  const [flood, count] = [`o'brien:ü@1`, 1_200]
+  const insert = (tenant: string, last: number) =>
+    database.sql(
+      `INSERT INTO tenants (queue, data, id, order_key, options)
+      SELECT 'shared', to_json(n), n, n % 2, json_build_object('tenant', $1::text, 'partitions', 3, 'unique', CASE WHEN n = 1 THEN 'unfinished' END)
+      FROM generate_series(1, $2::int) n ORDER BY n`,
+      [tenant, last],
+    )
+  await insert(flood, count)
+  await insert('quiet', 2)
+  await insert(flood, count)
+  using _ = await startRelay(database.url, cluster.seeds, 'tenants')
+  await drained(database, 'tenants')
+  assert.deepEqual(await database.sql('SELECT error FROM tenants'), [])
+  const queue = client.queue<number>('shared')
+  assert.equal((await queue.describe()).counts.waiting, count + 2)
+  const last = await queue.get(`${count}`, { tenant: flood })
+  assert.ok(last?.entryId.startsWith(`tenant:${flood}:`), last?.entryId)
+  assert.equal((await queue.get('1', { tenant: 'quiet' }))?.data, 1)
 })
 
 /** A relay of 0.5 takes the lock if its first look meets a renewal by `active`. It is then started again. */

@@ -53,20 +53,20 @@ test('no job is sent after an earlier one has failed for now', () =>
   }))
 
 for (const [option, value] of Object.entries({ replace: true, tenant: 'acme' }))
-test(`a row with ${option} waits while the cluster is too old for it, and so does the next row`, () =>
-  PlayedCluster.run(1, async cluster => {
-    const sender = new JobSender(() => cluster.client({ silenceMs: 60_000 }), null)
-    await sender.connect()
-    const commands = []
-    cluster.node(1).onCalls = (stream, calls) => {
-      commands.push(...calls.map(({ argv }) => String(argv[0])))
-      const value = { kind: { $case: 'bulk', value: Buffer.from('PONG') } }
-      const results = calls.map(({ tag }) => ({ tag, outcome: { $case: 'reply', value } }))
-      stream.write(SessionResponse.fromPartial({ results, clusterVersion: 15 }))
-    }
-    const rows = ['1', '2'].map(rowOf)
-    rows[0].columns.options = JSON.stringify({ [option]: value })
-    const { verdicts, stop } = await sender.ship(rows.map(row => sender.jobOf(row))).sent
-    assert.deepEqual([verdicts, stop.job.row.position, commands], [[], '1', ['PING']])
-    assert.match(stop.cause.message, new RegExp(`${option} needs cluster version 16`))
-  }))
+  test(`a row with ${option} waits while the cluster is too old for it, and so does the next row`, () =>
+    PlayedCluster.run(1, async cluster => {
+      const sender = new JobSender(() => cluster.client({ silenceMs: 60_000 }), null)
+      await sender.connect()
+      const commands = []
+      cluster.node(1).onCalls = (stream, calls) => {
+        commands.push(...calls.map(({ argv }) => String(argv[0])))
+        const value = { kind: { $case: 'bulk', value: Buffer.from('PONG') } }
+        const results = calls.map(({ tag }) => ({ tag, outcome: { $case: 'reply', value } }))
+        stream.write(SessionResponse.fromPartial({ results, clusterVersion: 15 }))
+      }
+      const rows = ['1', '2'].map(rowOf)
+      rows[0].columns.options = JSON.stringify({ [option]: value })
+      const { verdicts, stop } = await sender.ship(rows.map(row => sender.jobOf(row))).sent
+      assert.deepEqual([verdicts, stop.job.row.position, commands], [[], '1', ['PING']])
+      assert.match(stop.cause.message, new RegExp(`${option} needs cluster version 16`))
+    }))

@@ -100,7 +100,7 @@ export class ReadScheduler {
     const { reader, sender, link, heldCount } = stream
     const mayClaim = (reader.mayRead || reader.reserved > 0) && !this.#isHeldUp(stream)
     // An outcome may free its tenant's next job. A PEEK would tell only after the place has gone to another partition.
-    const freed = link.isFailing ? 0 : sender.count - reader.reserved
+    const freed = link.isFailing ? 0 : sender.count
     return {
       has: heldCount + reader.reserved,
       wants: mayClaim ? Math.max(reader.estimate, freed) : 0,
