@@ -5,6 +5,7 @@
 // machine/stream/stream-id.ts.
 
 import { assert } from './assert.ts'
+import { type Hole, type Piece, pieceLimits } from './piece.ts'
 
 const CAPACITY_MIN = 256
 const VARINT_BYTES_MAX = 10
@@ -100,6 +101,8 @@ function readBigVarint(source: Uint8Array, at: number, low: bigint): number | bi
 
 /** Appends to a buffer that grows. */
 export class Writer {
+  /** If this is set, `piece` leaves a hole and lists it here. */
+  holes: Hole[] | null = null
   #buffer: Buffer
   #length = 0
 
@@ -158,6 +161,18 @@ export class Writer {
     this.#length += to - from
   }
 
+  /** Like `raw`, for bytes that never change. */
+  piece(piece: Piece): void {
+    const { length } = piece.bytes
+    if (this.holes === null || length < pieceLimits.bytesMin) {
+      this.raw(piece.bytes)
+      return
+    }
+    this.#reserve(length)
+    this.holes.push({ at: this.#length, piece })
+    this.#length += length
+  }
+
   /** Length and bytes. */
   bytes(bytes: Uint8Array): void {
     this.varint(bytes.length)
@@ -205,6 +220,8 @@ export class Writer {
  * read, and every method returns zero or an empty value.
  */
 export class Reader {
+  /** The piece that `restInto` has filled. */
+  filled: Piece | null = null
   readonly #bytes: Buffer
   #at: number
   readonly #end: number
@@ -332,6 +349,13 @@ export class Reader {
     const copy = Buffer.allocUnsafeSlow(count)
     this.#bytes.copy(copy, 0, from, from + count)
     return copy
+  }
+
+  /** Copies all that is left into a piece of that length. */
+  restInto(piece: Piece): void {
+    piece.bytes.set(this.#bytes.subarray(this.#at, this.#end))
+    this.#at = this.#end
+    this.filled = piece
   }
 
   /** A copy of the bytes that `Writer.bytes` wrote. */

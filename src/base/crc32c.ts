@@ -30,3 +30,26 @@ export function crc32c(bytes: Uint8Array, seed = 0): number {
   }
   return ~crc >>> 0
 }
+
+/** The product of two polynomials modulo that of the checksum. The highest bit stands for x^0. */
+function multiply(a: number, b: number): number {
+  let product = 0
+  for (let left = a | 0, right = b; left !== 0; left <<= 1) {
+    if (left < 0) product ^= right
+    right = right & 1 ? POLYNOMIAL ^ (right >>> 1) : right >>> 1
+  }
+  return product
+}
+
+/** Element n is x^(8 * 2^n). A product with it moves a checksum past 2^n bytes. */
+const SHIFTS = new Int32Array(32).fill(1 << 23)
+for (let n = 1; n < SHIFTS.length; n += 1)
+  SHIFTS[n] = multiply(SHIFTS[n - 1] as number, SHIFTS[n - 1] as number)
+
+/** Equals `crc32c(bytes, seed)`, given only the checksum and the length of `bytes`. */
+export function joinCrc32c(seed: number, checksum: number, length: number): number {
+  let moved = seed
+  for (let n = 0, left = length; left !== 0; n += 1, left >>>= 1)
+    if (left & 1) moved = multiply(SHIFTS[n] as number, moved)
+  return (moved ^ checksum) >>> 0
+}

@@ -27,7 +27,8 @@
 
 import { assert } from '../base/assert.ts'
 import { type Reader, Writer } from '../base/bytes.ts'
-import { crc32c } from '../base/crc32c.ts'
+import { crc32c, joinCrc32c } from '../base/crc32c.ts'
+import type { Hole, Piece } from '../base/piece.ts'
 import type { Index, Ms } from '../base/types.ts'
 import {
   allFrames,
@@ -166,15 +167,22 @@ export class SnapshotCut {
     this.#frames = allFrames(parts)
   }
 
-  /** The next `bytesMax` bytes or slightly more; null: the end. The next call overwrites them. */
-  next(bytesMax: number): Uint8Array | null {
+  /** See `SnapshotReader.next`. */
+  next(bytesMax: number, holes: Hole[] | null = null): Uint8Array | null {
     if (this.#ended) return null
     this.#writer ??= new Writer(bytesMax + PART_BYTES)
     const writer = this.#writer
     writer.clear()
-    while (!this.#ended && writer.length < bytesMax) {
-      const from = writer.length
+    writer.holes = holes
+    for (let summed = 0; !this.#ended && writer.length < bytesMax; ) {
+      let from = writer.length
       if (!this.#frames.write(writer)) this.#writeEnd(writer)
+      for (; holes !== null && summed < holes.length; summed += 1) {
+        const { at, piece } = holes[summed] as Hole
+        const before = crc32c(writer.view(from, at), this.#checksum)
+        this.#checksum = joinCrc32c(before, piece.checksum, piece.bytes.length)
+        from = at + piece.bytes.length
+      }
       this.#checksum = crc32c(writer.view(from, writer.length), this.#checksum)
     }
     return writer.view(0, writer.length)
@@ -205,6 +213,8 @@ type KeyHead = {
 
 /** Restores a state from the bytes of a snapshot, which come in chunks of any size. */
 export class SnapshotBuilder {
+  /** See `SnapshotWriter.lastPiece`. */
+  lastPiece: Piece | null = null
   readonly #install: (state: State) => void
   readonly #keyspace = new Keyspace()
   readonly #ownership = new Ownership(this.#keyspace)
@@ -245,10 +255,13 @@ export class SnapshotBuilder {
   }
 
   write(chunk: Uint8Array): void {
+    this.lastPiece = null
     this.#frames.read(chunk, (type, reader, frame) => {
       this.#readFrame(type, reader)
       this.#checksum = crc32c(frame, this.#checksum)
+      this.lastPiece = reader.filled
     })
+    if (!this.#frames.isBetweenFrames) this.lastPiece = null
   }
 
   #readFrame(type: number, reader: Reader): void {

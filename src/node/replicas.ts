@@ -239,7 +239,7 @@ export class NodeReplicas {
       file !== null,
       () => `shard ${id}: the snapshot at ${meta.index} is recorded and not there`,
     )
-    file.readAll(chunk => writer.write(chunk))
+    file.readAll(writer)
     file.close()
     writer.finish()
   }

@@ -6,6 +6,7 @@ import type { Argv } from '../base/argv.ts'
 import type { BatchScreen, ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
 import type { NodeStatus } from '../base/node-status.ts'
+import type { Hole, Piece } from '../base/piece.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
@@ -17,8 +18,12 @@ import type { Condition } from './conditions.ts'
 
 /** Reads the state as of the moment when the reader was made, although it changes meanwhile. */
 export interface SnapshotReader {
-  /** About the next `bytesMax` bytes; null: that was all. Valid until the next call. */
-  next(bytesMax: number): Uint8Array | null
+  /**
+   * About the next `bytesMax` bytes; null: that was all. Valid until the next call.
+   *
+   * @param holes an empty list. With it, the reader may leave out pieces, which it lists there in order
+   */
+  next(bytesMax: number, holes?: Hole[]): Uint8Array | null
   /** The files that the state names. Absent: none. */
   readonly extents?: readonly ExtentName[]
   /** Frees the memory that the old state takes. */
@@ -27,7 +32,10 @@ export interface SnapshotReader {
 
 /** Builds a state from the chunks of a snapshot. */
 export interface SnapshotWriter {
+  /** The caller may reuse the chunk's memory. */
   write(chunk: Uint8Array): void
+  /** The piece of the new state that has the last bytes of the last chunk, if there is one. */
+  readonly lastPiece?: Piece | null
   /** After the last chunk: the files that the state names. Absent: none. */
   readonly extents?: readonly ExtentName[]
   /** Keeps no data from now on, so `finish` must not follow. Absent: the state is always small. */

@@ -6,7 +6,7 @@
 //   joining     the incarnation of a node that asks to join, until it has an identity
 //   reply-mark  which pops are answered, in a cluster without slots (reply-mark-file.ts)
 //   wal/        segments of the write-ahead log (segment.ts)
-//   snapshots/  snapshot files (snapshot-file.ts)
+//   snapshots/  snapshot files and their packs (snapshot-file.ts)
 //   extents/    old entries of long streams (extent-store.ts); made with the first of them
 //
 // A new directory gets its identity last. So an identity without a log means that the log was lost. A node

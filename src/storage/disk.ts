@@ -56,6 +56,17 @@ export function replaceFile(disk: Disk, directory: string, name: string, text: s
 /** Null: the operation succeeded. */
 export type DiskDone = (error: DiskError | null) => void
 
+/** The callback for `count` operations in flight. After the last one, `done` gets the first error. */
+export function afterAll(count: number, done: DiskDone): DiskDone {
+  let left = count
+  let first: DiskError | null = null
+  return error => {
+    first ??= error
+    left -= 1
+    if (left === 0) done(first)
+  }
+}
+
 export interface DiskFile {
   size(): number
   /**

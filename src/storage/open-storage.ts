@@ -16,7 +16,7 @@ import { type Doubt, writeIdentity } from './identity.ts'
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentNumber } from './segment.ts'
 import type { ShardLog } from './shard-log.ts'
 import type { Shards } from './shards.ts'
-import { parseSnapshotName } from './snapshot-file.ts'
+import { parsePackName, parseSnapshotName } from './snapshot-file.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { makeSegment } from './spare-segment.ts'
 import type { WalEnd } from './wal.ts'
@@ -143,7 +143,7 @@ function refuseOrphans(disk: Disk, dataDir: DataDir): void {
   }
   for (const name of disk.list(dataDir.snapshotsPath)) {
     const path = `${dataDir.snapshotsPath}/${name}`
-    if (parseSnapshotName(name) !== null) refuse(dataDir, path)
+    if (parseSnapshotName(name) !== null || parsePackName(name) !== null) refuse(dataDir, path)
     disk.remove(path)
   }
 }

@@ -1,31 +1,37 @@
-// The format of a snapshot file, version 1, and how it is written and read. Little-endian.
+// The format of a snapshot file, and how it is checked and read. snapshot-draft.ts writes it. Little-endian.
 //
-//   header   8 bytes magic "SLOTSNAP" | u16 version | u16 0 | u32 header bytes
-//            u32 shard | u32 node id | u64 index | u64 term | conf (cursor.ts)
-//            zeros up to a multiple of 8 less 4 | u32 crc32c of all before
-//   frames   u32 length | u32 crc32c of the bytes | u64 offset in the state | bytes, padded to 8
-//   trailer  u32 0xffffffff | u32 crc32c of all frame heads | u64 bytes of the state
+//   header    8 bytes magic "SLOTSNAP" | u16 version | u16 0 | u32 header bytes
+//             u32 shard | u32 node id | u64 index | u64 term | conf (cursor.ts)
+//             zeros up to a multiple of 8 less 4 | u32 crc32c of all before
+//   frames    u32 length | u32 crc32c of the bytes | u64 offset in the state | bytes, padded to 8
+//   reference a frame with 0xfffffffe in place of its length, and these 24 bytes:
+//             u64 number of a pack | u64 position in it | u32 length | u32 crc32c of the bytes there
+//   trailer   u32 0xffffffff | u32 crc32c of all frame heads | u64 bytes of the state
 //
 // The file is named <shard>-<index>-<term>.snap, with `.tmp` after it until it is complete. The head of a
 // frame has the checksum of its bytes, and the trailer has a checksum of all heads in order. So the trailer
 // verifies the whole file. A file without a trailer is not a snapshot.
+//
+// A file has version 2 if it has references, and otherwise version 1. A *pack* is a file <shard>-<number>.pack, which has
+// nothing but the bytes of pieces (base/piece.ts).
 
-import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
+import type { Piece } from '../base/piece.ts'
 import type { Index, NodeId, ShardId, Term } from '../base/types.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
 import { ByteCursor, confBytes, padded, putConf, takeConf } from './cursor.ts'
-import type { Disk, DiskDone, DiskFile } from './disk.ts'
-import { asDiskError, DiskError, removeLeftover } from './disk.ts'
+import { afterAll, type Disk, type DiskDone, DiskError, type DiskFile } from './disk.ts'
 
 const MAGIC = Buffer.from('SLOTSNAP', 'latin1')
 const VERSION = 1
+export const VERSION_WITH_REFERENCES = 2
 const FIXED_HEADER_BYTES = 40
 export const FRAME_HEAD_BYTES = 16
-const TRAILER_MARK = 0xffff_ffff
+export const TRAILER_MARK = 0xffff_ffff
+export const REFERENCE_MARK = 0xffff_fffe
+const REFERENCE_BYTES = 24
 const NAME = /^(\d+)-(\d+)-(\d+)\.snap$/
-/** Bytes after which the writer syncs, so that the last sync does not hold up the disk for long. */
-const SYNC_BYTES = 8 * 1024 * 1024
+const PACK_NAME = /^(\d+)-(\d+)\.pack$/
 /** Bytes to read at a time when a whole file is verified. */
 const CHECK_BYTES = 4 * 1024 * 1024
 
@@ -41,11 +47,25 @@ export function parseSnapshotName(name: string): SnapshotName | null {
   return { shard: Number(parts[1]), index: Number(parts[2]), term: Number(parts[3]) }
 }
 
-export function encodeSnapshotHeader(shard: ShardId, nodeId: NodeId, meta: SnapshotMeta): Buffer {
+export function packName(shard: ShardId, number: number): string {
+  return `${shard}-${number}.pack`
+}
+
+export function parsePackName(name: string): { shard: ShardId; number: number } | null {
+  const parts = PACK_NAME.exec(name)
+  return parts === null ? null : { shard: Number(parts[1]), number: Number(parts[2]) }
+}
+
+export function encodeSnapshotHeader(
+  shard: ShardId,
+  nodeId: NodeId,
+  meta: SnapshotMeta,
+  version: number = VERSION,
+): Buffer {
   const bytes = padded(FIXED_HEADER_BYTES + confBytes(meta.conf) + 4)
   const cursor = new ByteCursor(Buffer.alloc(bytes), 0)
   cursor.putBytes(MAGIC)
-  cursor.putU16(VERSION)
+  cursor.putU16(version)
   cursor.putU16(0)
   cursor.putU32(bytes)
   cursor.putU32(shard)
@@ -58,8 +78,29 @@ export function encodeSnapshotHeader(shard: ShardId, nodeId: NodeId, meta: Snaps
   return cursor.buffer
 }
 
-/** A part of the state: where its bytes are in the file and in the state, and how many. */
-type Frame = { readonly at: number; readonly offset: number; readonly length: number }
+/** A pack that the store knows. */
+export type Pack = {
+  readonly number: number
+  readonly path: string
+  bytes: number
+  /** How many snapshots have referred to it since it was written, or verified by a start. */
+  uses: number
+  /** Whether a read of it has failed. */
+  isSuspect: boolean
+}
+
+/** A part of the state: where its bytes are in their file and in the state, and how many. */
+export type Frame = {
+  /** Null: the bytes are in the snapshot's own file. */
+  readonly pack: Pack | null
+  readonly at: number
+  readonly offset: number
+  readonly length: number
+  readonly checksum: number
+}
+
+/** Where each piece was last written or read. */
+export type Places = WeakMap<Piece, Frame>
 
 /** What a complete and valid file contains. */
 export type SnapshotContent = {
@@ -69,9 +110,13 @@ export type SnapshotContent = {
   readonly size: number
   /** In order, without gaps. */
   readonly frames: readonly Frame[]
+  /** The packs that it refers to, and how many bytes of the state each has. */
+  readonly packs: ReadonlyMap<Pack, number>
 }
 
-function readHeader(file: DiskFile): { content: SnapshotContent; bytes: number } | string {
+function readHeader(
+  file: DiskFile,
+): { shard: ShardId; meta: SnapshotMeta; bytes: number } | string {
   const fixed = file.read(0, FIXED_HEADER_BYTES)
   if (fixed.length < FIXED_HEADER_BYTES || !fixed.subarray(0, 8).equals(MAGIC)) return 'no header'
   const bytes = fixed.readUInt32LE(12)
@@ -80,208 +125,139 @@ function readHeader(file: DiskFile): { content: SnapshotContent; bytes: number }
   if (crc32c(header.subarray(0, bytes - 4)) !== header.readUInt32LE(bytes - 4)) return 'bad header'
   const cursor = new ByteCursor(header, 8)
   const version = cursor.takeU16()
-  if (version !== VERSION) return `format version ${version}`
+  if (version !== VERSION && version !== VERSION_WITH_REFERENCES) return `format version ${version}`
   cursor.at = 16
   const shard = cursor.takeU32()
   cursor.takeU32()
   const index = cursor.takeU64()
   const term = cursor.takeU64()
   const meta = { index, term, conf: takeConf(cursor) }
-  return { content: { shard, meta, size: 0, frames: [] }, bytes }
+  return { shard, meta, bytes }
 }
 
-/** Reads and verifies a whole file. @returns its content, or what is wrong with it */
-export function checkSnapshotFile(file: DiskFile): SnapshotContent | string {
+/** See `SnapshotContent.packs`. */
+export function packsOf(frames: readonly Frame[]): Map<Pack, number> {
+  const packs = new Map<Pack, number>()
+  for (const { pack, length } of frames)
+    if (pack !== null) packs.set(pack, (packs.get(pack) ?? 0) + length)
+  return packs
+}
+
+/**
+ * Reads and verifies a whole file, without its packs.
+ *
+ * @param packs those of the file's shard, by number
+ * @returns its content, or what is wrong with it
+ */
+export function checkSnapshotFile(
+  file: DiskFile,
+  packs: ReadonlyMap<number, Pack>,
+): SnapshotContent | string {
   const header = readHeader(file)
   if (typeof header === 'string') return header
+  const { shard, meta } = header
   const fileBytes = file.size()
+  const take = windowOn(file)
   const frames: Frame[] = []
-  let checksum = 0
+  let headsChecksum = 0
   let size = 0
-  let at = header.bytes
-  let window: Buffer = Buffer.alloc(0)
-  let windowAt = 0
-  const take = (from: number, length: number): Buffer => {
-    if (from < windowAt || from + length > windowAt + window.length) {
-      window = file.read(from, Math.max(length, CHECK_BYTES))
-      windowAt = from
-    }
-    return window.subarray(from - windowAt, from - windowAt + length)
-  }
-  for (;;) {
+  for (let at = header.bytes; ; ) {
     const head = take(at, FRAME_HEAD_BYTES)
     if (head.length < FRAME_HEAD_BYTES) return `cut short at ${at}`
-    const length = head.readUInt32LE(0)
-    if (length === TRAILER_MARK) {
-      const isWhole =
-        head.readUInt32LE(4) === checksum && new ByteCursor(head, 8).takeU64() === size
+    const [mark, checksum] = [head.readUInt32LE(0), head.readUInt32LE(4)]
+    if (mark === TRAILER_MARK) {
+      const isWhole = checksum === headsChecksum && new ByteCursor(head, 8).takeU64() === size
       if (!isWhole) return 'the trailer does not fit'
-      return { ...header.content, size, frames }
+      return { shard, meta, size, frames, packs: packsOf(frames) }
     }
+    const length = mark === REFERENCE_MARK ? REFERENCE_BYTES : mark
     if (length > fileBytes - at - FRAME_HEAD_BYTES) return `bad frame at ${at}`
-    checksum = crc32c(head, checksum)
-    const frameChecksum = head.readUInt32LE(4)
+    headsChecksum = crc32c(head, headsChecksum)
     const bytes = take(at + FRAME_HEAD_BYTES, padded(length))
     const isGood =
       bytes.length === padded(length) &&
-      crc32c(bytes.subarray(0, length)) === frameChecksum &&
+      crc32c(bytes.subarray(0, length)) === checksum &&
       bytes.subarray(length).every(byte => byte === 0)
     if (!isGood) return `bad frame at ${at}`
-    frames.push({ at: at + FRAME_HEAD_BYTES, offset: size, length })
-    size += length
+    const frame =
+      mark === REFERENCE_MARK
+        ? readReference(bytes, size, packs)
+        : { pack: null, at: at + FRAME_HEAD_BYTES, offset: size, length, checksum }
+    if (typeof frame === 'number') return `${packName(shard, frame)} is missing`
+    frames.push(frame)
+    size += frame.length
     at += FRAME_HEAD_BYTES + padded(length)
   }
 }
 
-/** A snapshot that is being written. One call at a time: wait for its callback. */
-export class SnapshotWriterFile {
-  readonly meta: SnapshotMeta
-  readonly #disk: Disk
-  readonly #directory: string
-  readonly #name: string
-  readonly #file: DiskFile
-  /** Runs when the file is durable under its name. */
-  readonly #committed: (content: SnapshotContent) => void
-  readonly #frames: Frame[] = []
-  /** Memory for one write. */
-  #scratch: Buffer = Buffer.alloc(0)
-  readonly #shard: ShardId
-  /** Offset in the file where the next frame begins. */
-  #at: number
-  /** Bytes of the state so far. */
-  #size = 0
-  /** Bytes written since the last sync. */
-  #unsynced = 0
-  /** Checksum of the frame heads so far. */
-  #checksum = 0
-  /** `busy`: a write is in flight. `over`: the file was committed or aborted. */
-  #state: 'idle' | 'busy' | 'over' = 'idle'
-
-  constructor(
-    disk: Disk,
-    directory: string,
-    shard: ShardId,
-    nodeId: NodeId,
-    meta: SnapshotMeta,
-    committed: (content: SnapshotContent) => void,
-  ) {
-    this.meta = meta
-    this.#disk = disk
-    this.#directory = directory
-    this.#shard = shard
-    this.#name = snapshotName(shard, meta.index, meta.term)
-    this.#committed = committed
-    if (disk.exists(this.#temporary)) disk.remove(this.#temporary)
-    this.#file = disk.open(this.#temporary, 'create')
-    const header = encodeSnapshotHeader(shard, nodeId, meta)
-    this.#file.write(header, 0)
-    this.#at = header.length
-  }
-
-  /** Appends the next bytes of the state, in so many frames. They are copied before this returns. */
-  append(bytes: Uint8Array, done: DiskDone, frames = 1): void {
-    const share = Math.ceil(bytes.length / frames)
-    const memory = this.#frame(frames * (FRAME_HEAD_BYTES + padded(share)))
-    let from = 0
-    for (let i = 0; i < frames && (i === 0 || i * share < bytes.length); i += 1) {
-      const part = bytes.subarray(i * share, (i + 1) * share)
-      const { length } = part
-      const frame = memory.subarray(from, from + FRAME_HEAD_BYTES + padded(length))
-      const cursor = new ByteCursor(frame, 0)
-      cursor.putU32(length)
-      cursor.putU32(crc32c(part))
-      cursor.putU64(this.#size)
-      cursor.putBytes(part)
-      cursor.pad()
-      this.#checksum = crc32c(frame.subarray(0, FRAME_HEAD_BYTES), this.#checksum)
-      this.#frames.push({ at: this.#at + from + FRAME_HEAD_BYTES, offset: this.#size, length })
-      this.#size += length
-      from += frame.length
+/** Gives ranges of a file in ascending order, with few reads. Each is valid until the next call. */
+function windowOn(file: DiskFile): (from: number, length: number) => Buffer {
+  const memory = Buffer.allocUnsafeSlow(Math.min(CHECK_BYTES, file.size()))
+  let window: Buffer = Buffer.alloc(0)
+  let windowAt = 0
+  return (from, length) => {
+    if (from + length > windowAt + window.length) {
+      window = file.read(from, Math.max(length, CHECK_BYTES), memory)
+      windowAt = from
     }
-    this.#put(memory.subarray(0, from), done)
-  }
-
-  /** Completes the file, syncs it and gives it its name. The caller then records it in the log (snapshot-store.ts). */
-  commit(done: DiskDone): void {
-    const cursor = new ByteCursor(Buffer.alloc(FRAME_HEAD_BYTES), 0)
-    cursor.putU32(TRAILER_MARK)
-    cursor.putU32(this.#checksum)
-    cursor.putU64(this.#size)
-    this.#unsynced = SYNC_BYTES
-    this.#put(cursor.buffer, error => {
-      if (error !== null) {
-        done(error)
-        return
-      }
-      if (this.#state === 'over') return
-      this.#state = 'over'
-      this.#file.close()
-      try {
-        this.#disk.rename(this.#temporary, `${this.#directory}/${this.#name}`)
-      } catch (failure) {
-        return done(asDiskError(failure))
-      }
-      this.#disk.syncDirectoryLater(this.#directory, failure => {
-        if (failure === null) this.#committed(this.#content())
-        done(failure)
-      })
-    })
-  }
-
-  /** Removes the file. The callback of a call in flight does not run. */
-  abort(): void {
-    if (this.#state === 'over') return
-    this.#state = 'over'
-    this.#file.close()
-    removeLeftover(this.#disk, this.#temporary)
-  }
-
-  /** Memory for the frames of a write. All writes share it, since only one is in flight. */
-  #frame(bytes: number): Buffer {
-    if (this.#scratch.length < bytes) this.#scratch = Buffer.allocUnsafeSlow(bytes)
-    return this.#scratch.subarray(0, bytes)
-  }
-
-  #content(): SnapshotContent {
-    return { shard: this.#shard, meta: this.meta, size: this.#size, frames: this.#frames }
-  }
-
-  get #temporary(): string {
-    return `${this.#directory}/${this.#name}.tmp`
-  }
-
-  #put(bytes: Uint8Array, done: DiskDone): void {
-    assert(this.#state === 'idle', `a write to a snapshot file that is ${this.#state}`)
-    this.#state = 'busy'
-    const settle: DiskDone = error => {
-      if (this.#state === 'over') return
-      this.#state = 'idle'
-      done(error)
-    }
-    this.#file.writeLater(bytes, this.#at, error => {
-      if (this.#state === 'over') return
-      this.#at += bytes.length
-      this.#unsynced += bytes.length
-      if (error !== null || this.#unsynced < SYNC_BYTES) return settle(error)
-      this.#unsynced = 0
-      this.#file.syncLater(settle)
-    })
+    return window.subarray(from - windowAt, from - windowAt + length)
   }
 }
+
+export function encodeReference({ pack, at, length, checksum }: Frame): Buffer {
+  const cursor = new ByteCursor(Buffer.allocUnsafe(REFERENCE_BYTES), 0)
+  cursor.putU64((pack as Pack).number)
+  cursor.putU64(at)
+  cursor.putU32(length)
+  cursor.putU32(checksum)
+  return cursor.buffer
+}
+
+/** @returns the frame, or the number of its pack if that is missing */
+function readReference(
+  bytes: Buffer,
+  offset: number,
+  packs: ReadonlyMap<number, Pack>,
+): Frame | number {
+  const cursor = new ByteCursor(bytes, 0)
+  const number = cursor.takeU64()
+  const pack = packs.get(number)
+  if (pack === undefined) return number
+  return {
+    pack,
+    at: cursor.takeU64(),
+    offset,
+    length: cursor.takeU32(),
+    checksum: cursor.takeU32(),
+  }
+}
+
+/** Takes the bytes of a state, which are valid during the call. See `SnapshotWriter`. */
+type StateSink = { write(bytes: Buffer): void; readonly lastPiece?: Piece | null }
 
 /** Reads a snapshot. Each frame is verified again. */
 export class SnapshotFile {
   readonly meta: SnapshotMeta
   /** Bytes of the state. */
   readonly size: number
-  readonly #file: DiskFile
+  /** The packs, and the snapshot's own file under null. */
+  readonly #files = new Map<Pack | null, DiskFile>()
   readonly #frames: readonly Frame[]
+  readonly #places: Places
 
-  constructor(file: DiskFile, content: SnapshotContent) {
-    this.#file = file
+  /** Opens all files at once, so that they can still be read after their removal. @throws DiskError */
+  constructor(disk: Disk, path: string, content: SnapshotContent, places: Places) {
     this.#frames = content.frames
+    this.#places = places
     this.meta = content.meta
     this.size = content.size
+    try {
+      for (const pack of [null, ...content.packs.keys()])
+        this.#files.set(pack, disk.open(pack?.path ?? path, 'read'))
+    } catch (error) {
+      this.close()
+      throw error
+    }
   }
 
   /** Reads `length` bytes of the state from `offset` on, fewer at its end. */
@@ -291,58 +267,96 @@ export class SnapshotFile {
     done: (error: DiskError | null, bytes: Buffer) => void,
   ): void {
     const end = Math.min(this.size, offset + length)
-    let from = this.#frameAt(offset)
-    const first = this.#frames[from]
-    if (first === undefined || end <= offset) {
-      this.#file.readLater(0, 0, done)
+    if (end <= offset) {
+      this.#fileOf(null).readLater(0, 0, done)
       return
     }
-    let to = from
-    while (to < this.#frames.length && (this.#frames[to] as Frame).offset < end) to += 1
-    const last = this.#frames[to - 1] as Frame
-    const start = first.at - FRAME_HEAD_BYTES
-    this.#file.readLater(start, last.at + last.length - start, (error, bytes) => {
-      if (error !== null) {
-        done(error, bytes)
-        return
-      }
-      const state: Buffer[] = []
-      for (; from < to; from += 1) {
-        const frame = this.#frames[from] as Frame
-        const at = frame.at - start
-        const part = bytes.subarray(at, at + frame.length)
-        const head = bytes.subarray(at - FRAME_HEAD_BYTES, at)
-        if (part.length < frame.length || head.readUInt32LE(4) !== crc32c(part)) {
-          return done(
-            new DiskError(`snapshot ${this.meta.index}: bad frame at ${frame.at}`, false),
-            part,
-          )
-        }
-        state.push(
-          part.subarray(
-            Math.max(0, offset - frame.offset),
-            Math.min(frame.length, end - frame.offset),
-          ),
-        )
-      }
+    const frames = this.#frames.slice(this.#frameAt(offset), this.#frameAt(end - 1) + 1)
+    // The frames in the snapshot's own file are close together, so one read gets them all.
+    const own = frames.filter(({ pack }) => pack === null)
+    const runs = frames.filter(({ pack }) => pack !== null).map(frame => [frame])
+    if (own.length > 0) runs.push(own)
+    const found = new Map<Frame, Buffer>()
+    const next = afterAll(runs.length, error => {
+      if (error !== null) return done(error, Buffer.alloc(0))
+      const state = frames.map(frame =>
+        (found.get(frame) as Buffer).subarray(
+          Math.max(0, offset - frame.offset),
+          end - frame.offset,
+        ),
+      )
       done(null, state.length === 1 ? (state[0] as Buffer) : Buffer.concat(state))
     })
+    for (const run of runs) this.#readRun(run, found, next)
   }
 
-  /** Reads the whole state synchronously, frame by frame. For a start, when the node serves nobody. */
-  readAll(visit: (bytes: Buffer) => void): void {
+  /**
+   * Reads the whole state synchronously. For a start, when the node serves nobody. The next snapshot can then refer to
+   * the pieces that were read.
+   */
+  readAll(sink: StateSink): void {
+    let memory = Buffer.alloc(0)
+    let used = 0
+    for (const [i, frame] of this.#frames.entries()) {
+      if (memory.length < used + frame.length)
+        memory = Buffer.concat([memory.subarray(0, used)], 2 * (used + frame.length))
+      this.#readFrame(frame, memory.subarray(used))
+      used += frame.length
+      // A piece goes with the bytes before it, which the sink would otherwise have to join with it.
+      if (frame.pack === null && this.#frames[i + 1]?.pack) continue
+      sink.write(memory.subarray(0, used))
+      used = 0
+      const piece = sink.lastPiece
+      if (frame.pack !== null && piece?.bytes.length === frame.length)
+        this.#places.set(piece, frame)
+    }
+  }
+
+  /** Verifies the bytes that the snapshot has in packs. @throws DiskError */
+  checkPacks(): void {
+    let memory = Buffer.alloc(0)
     for (const frame of this.#frames) {
-      const bytes = this.#file.read(frame.at - FRAME_HEAD_BYTES, FRAME_HEAD_BYTES + frame.length)
-      const state = bytes.subarray(FRAME_HEAD_BYTES)
-      if (state.length < frame.length || bytes.readUInt32LE(4) !== crc32c(state)) {
-        throw new DiskError(`snapshot ${this.meta.index}: bad frame at ${frame.at}`, false)
-      }
-      visit(state)
+      if (frame.pack === null) continue
+      if (memory.length < frame.length) memory = Buffer.allocUnsafeSlow(frame.length)
+      this.#readFrame(frame, memory)
     }
   }
 
   close(): void {
-    this.#file.close()
+    for (const file of this.#files.values()) file.close()
+  }
+
+  #fileOf(pack: Pack | null): DiskFile {
+    return this.#files.get(pack) as DiskFile
+  }
+
+  /** Reads frames of one file into `found`. */
+  #readRun(run: readonly Frame[], found: Map<Frame, Buffer>, done: DiskDone): void {
+    const { at, pack } = run[0] as Frame
+    const last = run.at(-1) as Frame
+    this.#fileOf(pack).readLater(at, last.at + last.length - at, (failure, bytes) => {
+      let error = failure
+      for (const frame of run) {
+        const part = bytes.subarray(frame.at - at, frame.at - at + frame.length)
+        error ??= this.#damageOf(frame, part)
+        found.set(frame, part)
+      }
+      if (error !== null && pack !== null) pack.isSuspect = true
+      done(error)
+    })
+  }
+
+  #readFrame(frame: Frame, into: Buffer): void {
+    const bytes = this.#fileOf(frame.pack).read(frame.at, frame.length, into)
+    const error = this.#damageOf(frame, bytes)
+    if (error !== null) throw error
+    if (bytes.buffer !== into.buffer || bytes.byteOffset !== into.byteOffset) into.set(bytes)
+  }
+
+  #damageOf({ at, length, checksum, pack }: Frame, bytes: Buffer): DiskError | null {
+    if (bytes.length === length && crc32c(bytes) === checksum) return null
+    const where = pack === null ? '' : ` of ${pack.path}`
+    return new DiskError(`snapshot ${this.meta.index}: bad frame at ${at}${where}`, false)
   }
 
   /** Position in the list of the frame that contains `offset`. */

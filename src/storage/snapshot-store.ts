@@ -1,20 +1,35 @@
 // The snapshot files of a node's shards. snapshot-file.ts has their format.
 //
 // A snapshot counts after two steps. Its file is complete, synced and has its name
-// (SnapshotWriterFile.commit). Then a record in the log names it (Storage.write with `snapshot`). The file
+// (SnapshotDraft.commit). Then a record in the log names it (Storage.write with `snapshot`). The file
 // before it stays until that record is durable. So a crash leaves the old state or the new one (raft.md 5).
+//
+// A snapshot writes the pieces that no pack has yet into a new pack, and refers to the others. A pack is durable before
+// the first snapshot that refers to it has its name, and stays until the removal of the last one is durable.
 
 import type { Index, NodeId, ShardId } from '../base/types.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
 import { asDiskError, type Disk, type DiskFile } from './disk.ts'
+import { SnapshotDraft } from './snapshot-draft.ts'
 import {
   checkSnapshotFile,
+  type Pack,
+  type Places,
+  packName,
+  parsePackName,
   parseSnapshotName,
   type SnapshotContent,
   SnapshotFile,
-  SnapshotWriterFile,
   snapshotName,
 } from './snapshot-file.ts'
+
+/**
+ * So many snapshots refer to a pack at most, so that damage which nobody has seen does not last. A snapshot also has no
+ * more packs than this. Tests lower it.
+ */
+export const packLimits = { uses: 64 }
+/** The next snapshot does not refer to a pack of which the last one needs less than this share. */
+const NEEDED_SHARE_MIN = 1 / 2
 
 export class SnapshotStore {
   readonly #disk: Disk
@@ -22,6 +37,12 @@ export class SnapshotStore {
   readonly #nodeId: NodeId
   /** The complete and durable files of each shard, in order of index. */
   readonly #files = new Map<ShardId, SnapshotContent[]>()
+  /** The packs that a snapshot has referred to, until they are removed. */
+  readonly #packs = new Set<Pack>()
+  /** For each snapshot that is being written, the packs that it may refer to. */
+  readonly #held = new Set<ReadonlySet<Pack>>()
+  readonly #places: Places = new WeakMap()
+  #lastPackNumber = 0
 
   constructor(disk: Disk, directory: string, nodeId: NodeId) {
     this.#disk = disk
@@ -29,9 +50,16 @@ export class SnapshotStore {
     this.#nodeId = nodeId
   }
 
-  /** Bytes of the states in all files. */
+  /** Bytes of the states in all files, with the pieces in packs that are no longer needed. */
   get bytes(): number {
-    return [...this.#files.values()].flat().reduce((sum, { size }) => sum + size, 0)
+    return sumOf(this.#contents().map(ownBytesOf)) + sumOf([...this.#packs].map(pack => pack.bytes))
+  }
+
+  /** Like `bytes`, without those pieces. */
+  get neededBytes(): number {
+    const contents = this.#contents()
+    const packs = new Map(contents.flatMap(content => [...content.packs]))
+    return sumOf(contents.map(ownBytesOf)) + sumOf(packs.values())
   }
 
   /** The newest snapshot with a complete and durable file. The log may not name it yet. */
@@ -54,17 +82,30 @@ export class SnapshotStore {
    *
    * @throws DiskError if the temporary file cannot be made
    */
-  create(shard: ShardId, meta: SnapshotMeta): SnapshotWriterFile {
-    return new SnapshotWriterFile(this.#disk, this.#directory, shard, this.#nodeId, meta, content =>
-      this.#add(content),
-    )
+  create(shard: ShardId, meta: SnapshotMeta): SnapshotDraft {
+    const oldPacks = this.#usablePacks(shard)
+    const draft = new SnapshotDraft(this.#disk, this.#directory, this.#nodeId, {
+      shard,
+      meta,
+      oldPacks,
+      newPack: this.#packOf(shard, this.#lastPackNumber + 1, 0),
+      places: this.#places,
+      ended: content => {
+        this.#held.delete(oldPacks)
+        if (content !== null) this.#add(content)
+        for (const pack of content?.packs.keys() ?? []) pack.uses += 1
+        if (this.#unneededPacks().length > 0) this.#settle()
+      },
+    })
+    this.#held.add(oldPacks)
+    return draft
   }
 
   /** Opens a snapshot for reading. The caller closes it. Null: there is no such file. */
   open(shard: ShardId, meta: SnapshotMeta): SnapshotFile | null {
     const content = this.#find(shard, meta)
     if (content === undefined) return null
-    return new SnapshotFile(this.#disk.open(this.#path(shard, meta), 'read'), content)
+    return new SnapshotFile(this.#disk, this.#path(shard, meta), content, this.#places)
   }
 
   /** Removes a shard's snapshots before `index`. Those that are open can still be read. */
@@ -80,18 +121,21 @@ export class SnapshotStore {
   // For recovery:
 
   /**
-   * Reads and verifies all files. Removes temporary ones and renames bad ones.
+   * Reads and verifies all files. Removes temporary ones and unneeded packs, and renames bad ones.
    *
    * @returns what was wrong, one line for each bad file
    */
   load(): readonly string[] {
+    const names = this.#disk.list(this.#directory)
+    const packs = this.#findPacks(names)
     const faults: string[] = []
-    for (const name of this.#disk.list(this.#directory)) {
+    const damaged = new Set<ShardId>()
+    for (const name of names) {
       const path = `${this.#directory}/${name}`
       if (name.endsWith('.tmp')) this.#disk.remove(path)
       const named = parseSnapshotName(name)
       if (named === null) continue
-      const content = this.#check(path)
+      const content = this.#check(path, packs.get(named.shard) ?? new Map())
       const isNamesake =
         typeof content !== 'string' &&
         content.shard === named.shard &&
@@ -102,8 +146,10 @@ export class SnapshotStore {
         continue
       }
       faults.push(`${name}: ${typeof content === 'string' ? content : 'not what its name says'}`)
+      damaged.add(named.shard)
       this.#disk.rename(path, `${path}.damaged`)
     }
+    for (const [shard, ofShard] of packs) this.#clearAway(ofShard.values(), damaged.has(shard))
     this.#disk.syncDirectory(this.#directory)
     return faults
   }
@@ -121,16 +167,88 @@ export class SnapshotStore {
     )
   }
 
-  #check(path: string): SnapshotContent | string {
+  /** The packs among the files, by shard and number. */
+  #findPacks(names: readonly string[]): Map<ShardId, Map<number, Pack>> {
+    const packs = new Map<ShardId, Map<number, Pack>>()
+    for (const name of names) {
+      const named = parsePackName(name)
+      if (named === null) continue
+      const { shard, number } = named
+      const pack = this.#packOf(shard, number, this.#sizeOf(`${this.#directory}/${name}`))
+      packs.set(shard, (packs.get(shard) ?? new Map<number, Pack>()).set(number, pack))
+    }
+    return packs
+  }
+
+  /** Removes the packs that no good snapshot needs. Those that a bad one may need are kept with it. */
+  #clearAway(packs: Iterable<Pack>, isDamaged: boolean): void {
+    for (const pack of packs) {
+      if (this.#packs.has(pack)) continue
+      if (isDamaged) this.#disk.rename(pack.path, `${pack.path}.damaged`)
+      else this.#disk.removeLater(pack.path)
+    }
+  }
+
+  #check(path: string, packs: ReadonlyMap<number, Pack>): SnapshotContent | string {
     let file: DiskFile | null = null
+    let whole: SnapshotFile | null = null
     try {
       file = this.#disk.open(path, 'read')
-      return checkSnapshotFile(file)
+      const content = checkSnapshotFile(file, packs)
+      if (typeof content === 'string' || content.packs.size === 0) return content
+      whole = new SnapshotFile(this.#disk, path, content, this.#places)
+      whole.checkPacks()
+      return content
     } catch (error) {
       return asDiskError(error).message
     } finally {
       file?.close()
+      whole?.close()
     }
+  }
+
+  #packOf(shard: ShardId, number: number, bytes: number): Pack {
+    this.#lastPackNumber = Math.max(this.#lastPackNumber, number)
+    const path = `${this.#directory}/${packName(shard, number)}`
+    return { number, path, bytes, uses: 0, isSuspect: false }
+  }
+
+  /** 0: the file is gone, or cannot be reached. */
+  #sizeOf(path: string): number {
+    try {
+      return this.#disk.sizeOf(path)
+    } catch (error) {
+      asDiskError(error)
+      return 0
+    }
+  }
+
+  /** The packs that a shard's next snapshot may refer to. It writes the pieces of all others again. */
+  #usablePacks(shard: ShardId): Set<Pack> {
+    const usable = [...(this.#files.get(shard)?.at(-1)?.packs ?? [])]
+      .filter(([pack, needed]) => needed >= pack.bytes * NEEDED_SHARE_MIN)
+      .map(([pack]) => pack)
+      .filter(pack => pack.uses < packLimits.uses && !pack.isSuspect)
+      .filter(pack => this.#sizeOf(pack.path) >= pack.bytes)
+    return new Set(usable.sort((a, b) => b.number - a.number).slice(0, packLimits.uses - 1))
+  }
+
+  #unneededPacks(): Pack[] {
+    const users = [...this.#contents().map(({ packs }) => packs), ...this.#held]
+    return [...this.#packs].filter(pack => !users.some(packs => packs.has(pack)))
+  }
+
+  /** Makes removals of snapshots durable, and then removes their packs. If a crash undoes either, the next start repeats it. */
+  #settle(): void {
+    const unneeded = this.#unneededPacks()
+    this.#disk.syncDirectoryLater(this.#directory, error => {
+      if (error !== null) return
+      for (const pack of unneeded) if (this.#packs.delete(pack)) this.#disk.removeLater(pack.path)
+    })
+  }
+
+  #contents(): SnapshotContent[] {
+    return [...this.#files.values()].flat()
   }
 
   #add(content: SnapshotContent): void {
@@ -141,6 +259,7 @@ export class SnapshotStore {
     files.push(content)
     files.sort((a, b) => a.meta.index - b.meta.index || a.meta.term - b.meta.term)
     this.#files.set(content.shard, files)
+    for (const pack of content.packs.keys()) this.#packs.add(pack)
   }
 
   #find(shard: ShardId, meta: SnapshotMeta): SnapshotContent | undefined {
@@ -159,11 +278,19 @@ export class SnapshotStore {
     }
     if (kept.length === 0) this.#files.delete(shard)
     else this.#files.set(shard, kept)
-    // Nothing waits for this sync. If a crash undoes a removal, the next start repeats it.
-    this.#disk.syncDirectoryLater(this.#directory, () => {})
+    this.#settle()
   }
 
   #path(shard: ShardId, meta: SnapshotMeta): string {
     return `${this.#directory}/${snapshotName(shard, meta.index, meta.term)}`
   }
+}
+
+/** The bytes of a state that are not in packs. */
+function ownBytesOf({ size, packs }: SnapshotContent): number {
+  return size - sumOf(packs.values())
+}
+
+function sumOf(numbers: Iterable<number>): number {
+  return [...numbers].reduce((sum, each) => sum + each, 0)
 }

@@ -52,7 +52,7 @@ export class Reclaimer {
     const { storage, taker } = ports
     this.#ports = ports
     storage.space.snapshotReserve = () =>
-      Math.max(0, this.#peakBytes - storage.snapshots.bytes - taker.writtenBytes)
+      Math.max(0, this.#peakBytes - storage.snapshots.neededBytes - taker.writtenBytes)
   }
 
   /** Runs at the end of every turn. */

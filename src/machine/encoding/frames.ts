@@ -64,6 +64,10 @@ export class FrameReader {
   /** Bytes needed before the frame can be read. */
   #needed = HEAD_BYTES
 
+  get isBetweenFrames(): boolean {
+    return this.#bytes === 0
+  }
+
   /** A copy of the bytes after the last complete frame. */
   rest(): Buffer {
     return Buffer.concat(this.#parts)

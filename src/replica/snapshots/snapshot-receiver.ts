@@ -14,7 +14,7 @@ import type { NodeId, ShardId } from '../../base/types.ts'
 import { isMember } from '../../raft/membership.ts'
 import type { Message } from '../../raft/message.ts'
 import { DiskError } from '../../storage/disk.ts'
-import type { SnapshotWriterFile } from '../../storage/snapshot-file.ts'
+import type { SnapshotDraft } from '../../storage/snapshot-draft.ts'
 import type { Storage } from '../../storage/storage.ts'
 import type { Outbox } from '../loop/outbox.ts'
 import type { SnapshotChunk, SnapshotWriter } from '../ports.ts'
@@ -25,7 +25,7 @@ type Receiving = {
   readonly from: NodeId
   readonly index: number
   readonly term: number
-  readonly draft: SnapshotWriterFile
+  readonly draft: SnapshotDraft
   readonly writer: SnapshotWriter
   readonly keeper: ExtentKeeper | null
   /** The last chunk was taken. */
@@ -154,7 +154,7 @@ export class SnapshotReceiver {
     machine.dropKeys?.()
     this.#memory?.collect()
     const writer = machine.restore()
-    file.readAll(chunk => writer.write(chunk))
+    file.readAll(writer)
     file.close()
     writer.finish()
   }
@@ -178,7 +178,7 @@ export class SnapshotReceiver {
     const old = this.#receiving.get(shard)
     if (old !== undefined) this.#abort(shard, old)
     if (this.#storage.full) this.#storage.releaseSpare()
-    let draft: SnapshotWriterFile
+    let draft: SnapshotDraft
     try {
       draft = this.#storage.snapshots.create(shard, { index, term, conf })
     } catch (error) {

@@ -6,17 +6,18 @@
 import type { Clock } from '../../base/clock.ts'
 import { limits } from '../../base/limits.ts'
 import type { Logger } from '../../base/log.ts'
+import type { Hole } from '../../base/piece.ts'
 import type { Index, Ms, ShardId } from '../../base/types.ts'
 import type { ConfState, SnapshotMeta } from '../../raft/message.ts'
 import { DiskError } from '../../storage/disk.ts'
-import type { SnapshotWriterFile } from '../../storage/snapshot-file.ts'
+import type { SnapshotDraft } from '../../storage/snapshot-draft.ts'
 import type { Storage } from '../../storage/storage.ts'
 import type { PersistWork } from '../loop/host.ts'
 import type { SnapshotReader } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 
 export type SnapshotOptions = {
-  /** A snapshot is taken when a restart would replay more bytes of log than this, and than the last snapshot has. */
+  /** A snapshot is taken when a restart would replay more bytes of log than this, and than the last snapshot has cost. */
   readonly logBytes: number
   /** Bytes of log before a snapshot that are kept, for followers that are a little late. */
   readonly tailBytes: number
@@ -44,36 +45,40 @@ export type Subject = Pick<
 const RETRY_MS: Ms = 1_000
 /** A snapshot is also taken when a restart would replay for longer than this. A few bytes of script can take long. */
 const REPLAY_MS_MAX: Ms = 2_000
-/** REPLAY_MS_MAX counts only once the log has taken so many times as long as the last snapshot. */
+/** REPLAY_MS_MAX counts only once the log has taken so many times the cost of the last snapshot. */
 const REPLAY_PER_SNAPSHOT = 5
 /** A shard without writes for so long needs only this share of `logBytes`. No writer waits, and a restart is faster. */
 const REST_MS: Ms = 1_000
 const RESTING_SHARE = 1 / 4
 
 /**
- * Once a snapshot has LARGE_BYTES, a turn writes as many chunks as fit into STEP_MS, up to this number. With one chunk
- * a turn, a busy node would take so long that a restart had much log to replay.
+ * Once a snapshot has LARGE_BYTES, a turn makes chunks for STEP_MS, or until it has STEP_BYTES to write. With one chunk a
+ * turn, a busy node would take so long that a restart had much log to replay.
  */
-const CHUNKS_MAX = 16
 const LARGE_BYTES = 16 * 1024 * 1024
+const STEP_BYTES = 4 * 1024 * 1024
 const STEP_MS: Ms = 3
+/** A snapshot costs at least the time that a disk of this speed needs for it. */
+const DISK_BYTES_PER_MS = 256 * 1024
 
-/** The size of a snapshot, and the time from its beginning until it was on disk. */
-type Cost = { readonly bytes: number; readonly ms: Ms }
-const NO_COST: Cost = { bytes: 0, ms: 0 }
+/** What each further snapshot would cost again. Pieces do not count, since they are written once. */
+type Cost = {
+  readonly bytes: number
+  /** The time of the processor or of the disk. The time that has passed says more about the load than about the snapshot. */
+  readonly ms: Ms
+  /** How long the entries took that were applied while it was written. */
+  readonly lagMs: Ms
+}
+const NO_COST: Cost = { bytes: 0, ms: 0, lagMs: 0 }
 
 /** The snapshot that is being taken. */
 type Taking = {
   readonly subject: Subject
   readonly meta: SnapshotMeta
   readonly reader: SnapshotReader
-  readonly draft: SnapshotWriterFile
-  /** When the snapshot began. Monotonic. */
-  readonly begunAt: Ms
-  /** Bytes written so far. */
-  bytes: number
-  /** How many chunks the next turn writes. */
-  chunks: number
+  readonly draft: SnapshotDraft
+  /** How long the turns have worked on it. */
+  spentMs: Ms
 }
 
 export class SnapshotTaker {
@@ -94,7 +99,7 @@ export class SnapshotTaker {
   #notBefore: Ms = 0
   /** The last snapshot of each replica that has filled the disk, and its bytes until then. */
   readonly #tooLarge = new WeakMap<Subject, { readonly index: Index; readonly bytes: number }>()
-  /** Size and duration of the last snapshot of each shard. */
+  /** The cost of the last snapshot of each shard. */
   readonly #lastCosts = new Map<ShardId, Cost>()
   /** Since when shards with a long log have applied nothing. Monotonic. */
   readonly #rests = new Map<ShardId, { readonly applied: Index; readonly since: Ms }>()
@@ -129,7 +134,7 @@ export class SnapshotTaker {
 
   /** Of the snapshot that is being written. */
   get writtenBytes(): number {
-    return this.#taking?.bytes ?? 0
+    return this.#taking?.draft.writtenBytes ?? 0
   }
 
   /** Drops all of a shard's log that its snapshot covers, up to `neededFrom`. */
@@ -227,7 +232,7 @@ export class SnapshotTaker {
     const term = this.#storage.shard(subject.shard).term(index)
     if (typeof term !== 'number') return
     const meta: SnapshotMeta = { index, term, conf: subject.raft.status().conf }
-    let draft: SnapshotWriterFile
+    let draft: SnapshotDraft
     try {
       draft = this.#storage.snapshots.create(subject.shard, meta)
     } catch (error) {
@@ -237,10 +242,10 @@ export class SnapshotTaker {
     }
     this.#wanted.delete(subject.shard)
     this.#confs.add(meta.conf)
-    const begunAt = this.#clock.monotonic()
+    const since = this.#clock.monotonic()
     const reader = subject.machine.snapshot()
     subject.machine.keeper?.beginSnapshot(index, reader.extents ?? [])
-    this.#taking = { subject, meta, reader, draft, begunAt, bytes: 0, chunks: 1 }
+    this.#taking = { subject, meta, reader, draft, spentMs: this.#clock.monotonic() - since }
     subject.snapshotBegun()
     this.#schedule()
   }
@@ -253,10 +258,9 @@ export class SnapshotTaker {
     // A snapshot keeps a copy of each key that changes before it is written, and a replay changes keys at full speed.
     if (subject.isRecovering) return false
     const last = this.#lastCosts.get(subject.shard) ?? NO_COST
-    const replayMsMax = subject.machine.wantsSnapshot === true ? 0 : REPLAY_MS_MAX
-    const replayMs = subject.msSinceSnapshot
-    if (replayMs >= Math.max(replayMsMax, last.ms * REPLAY_PER_SNAPSHOT)) return true
-    if (replayMs >= Math.max(REPLAY_MS_MAX, last.ms) && this.#isResting(subject)) return true
+    // The log goes on growing until the snapshot is on disk.
+    const replayMsMax = subject.machine.wantsSnapshot === true ? 0 : REPLAY_MS_MAX - last.lagMs
+    if (subject.msSinceSnapshot >= Math.max(replayMsMax, last.ms * REPLAY_PER_SNAPSHOT)) return true
     const bytes = subject.bytesSinceSnapshot
     const { logBytes } = this.#options
     if (bytes < Math.max(logBytes * RESTING_SHARE, last.bytes)) return false
@@ -279,24 +283,30 @@ export class SnapshotTaker {
   }
 
   #step(taking: Taking, busyUpTo: (shard: ShardId) => Index): void {
-    const { chunks } = taking
+    const { reader, draft } = taking
     const since = this.#clock.monotonic()
-    const chunk = taking.reader.next(chunks * limits.snapshotChunkBytes)
+    const bytesMax = draft.writtenBytes + STEP_BYTES
     this.#writing = true
-    if (chunk === null) {
-      this.#commit(taking, error => this.#end(taking, error, busyUpTo))
-      return
+    for (let isOver = false; !isOver; ) {
+      const holes: Hole[] = []
+      const chunk = reader.next(limits.snapshotChunkBytes, holes)
+      if (chunk === null) {
+        taking.spentMs += this.#clock.monotonic() - since
+        this.#commit(taking, error => this.#end(taking, error, busyUpTo))
+        return
+      }
+      draft.add(chunk, holes)
+      isOver =
+        draft.size < LARGE_BYTES ||
+        draft.writtenBytes >= bytesMax ||
+        this.#clock.monotonic() - since >= STEP_MS
     }
-    taking.bytes += chunk.length
-    const done = (error: Error | null): void => {
+    taking.spentMs += this.#clock.monotonic() - since
+    draft.flush(error => {
       this.#writing = false
       if (error !== null) this.#end(taking, error, busyUpTo)
       this.#schedule()
-    }
-    taking.draft.append(chunk, done, chunks)
-    if (taking.bytes < LARGE_BYTES) return
-    const fitting = Math.floor((chunks * STEP_MS) / (this.#clock.monotonic() - since))
-    taking.chunks = Math.max(1, Math.min(fitting, 2 * chunks, CHUNKS_MAX))
+    })
   }
 
   /** The log before the snapshot will go, so the extents that it names must be on disk first. */
@@ -309,20 +319,21 @@ export class SnapshotTaker {
   }
 
   #end(taking: Taking, error: Error | null, busyUpTo: (shard: ShardId) => Index): void {
-    const { subject, meta, bytes } = taking
+    const { subject, meta, draft } = taking
+    const { size: bytes, writtenBytes } = draft
     const { shard } = subject
     this.#writing = false
     this.#taking = null
     taking.reader.close()
     if (error !== null) {
       if (error instanceof DiskError && error.full)
-        this.#tooLarge.set(subject, { index: meta.index, bytes })
-      taking.draft.abort()
+        this.#tooLarge.set(subject, { index: meta.index, bytes: writtenBytes })
+      draft.abort()
       this.#wanted.add(shard)
       this.#fail(shard, error)
       return
     }
-    this.#lastCosts.set(shard, { bytes, ms: this.#clock.monotonic() - taking.begunAt })
+    this.#lastCosts.set(shard, costOf(taking))
     // A newer snapshot from the leader may have replaced the log meanwhile, or be about to.
     // If this one were recorded after it, acknowledged entries would be lost.
     if (subject.installed >= meta.index) {
@@ -336,7 +347,7 @@ export class SnapshotTaker {
       write,
       done: () => {
         this.#recording -= 1
-        this.#logger.info({ shard, index: meta.index, bytes }, 'snapshot taken')
+        this.#logger.info({ shard, index: meta.index, bytes, writtenBytes }, 'snapshot taken')
         this.#compact(taking, busyUpTo(shard))
         this.#storage.snapshots.dropOlder(shard, meta.index)
         this.#onEnd(shard, true)
@@ -359,4 +370,11 @@ export class SnapshotTaker {
     const upTo = Math.min(meta.index, neededFrom, tail - 1)
     if (upTo >= log.firstIndex()) this.#storage.compact(subject.shard, upTo)
   }
+}
+
+function costOf({ draft, spentMs, subject }: Taking): Cost {
+  const { ownBytes, writtenBytes } = draft
+  const ownMs = ownBytes === writtenBytes ? spentMs : (spentMs * ownBytes) / writtenBytes
+  const ms = Math.max(ownMs, ownBytes / DISK_BYTES_PER_MS)
+  return { bytes: ownBytes, ms, lagMs: subject.msSinceSnapshot }
 }

@@ -9,6 +9,7 @@
 //   rows   := (u32 rest of the hash, u32 number) x n                 (as many parts as the bucket needs)
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
+import { pieceOf } from '../../../../base/piece.ts'
 import type { SnapshotParts } from '../../../encoding/part.ts'
 
 const PREFIXES = 1024
@@ -277,13 +278,13 @@ export class HashRows {
     const buckets = this.#buckets.reverse()
     for (let bucket = buckets.pop(); bucket !== undefined; bucket = buckets.pop()) {
       writeBucket(tag, (yield).writer, bucket)
-      const bytes = bytesIn(bucket.rows)
-      for (let at = 0; at < bytes.length; ) {
+      const { rows } = bucket
+      for (let at = 0; at < rows.byteLength; ) {
         const { writer, bytesMax } = yield
-        const end = Math.min(at + bytesMax, bytes.length)
+        const length = Math.min(bytesMax, rows.byteLength - at)
         writer.u8(tag)
-        writer.raw(bytes, at, end)
-        at = end
+        writer.piece(pieceOf(rows, at, length))
+        at += length
       }
     }
   }
@@ -291,10 +292,10 @@ export class HashRows {
   /** Reads a part of `parts`, after its tag. No client may have made it. */
   read(reader: Reader): void {
     if (this.#unread > 0) {
-      const bytes = bytesIn((this.#buckets.at(-1) as Bucket).rows)
-      const part = reader.raw(reader.left)
-      bytes.set(part, bytes.length - this.#unread)
-      this.#unread -= part.length
+      const { rows } = this.#buckets.at(-1) as Bucket
+      const piece = pieceOf(rows, rows.byteLength - this.#unread, reader.left)
+      reader.restInto(piece)
+      this.#unread -= piece.bytes.length
       return
     }
     const [first, prefixes, rows, changes] = [
