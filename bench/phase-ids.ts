@@ -1,5 +1,6 @@
 // What ids cost: millions of jobs pass through one node of 2 GiB, which is killed on the way, or wait in it.
 
+import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { flagsFor } from '../src/config/memory-plan.ts'
 import { LocalCluster } from '../test/chaos/cluster.ts'
@@ -21,7 +22,7 @@ const NODE = {
 }
 const SAMPLES = 2_000
 /** The node is killed after each of these tenths of the jobs. */
-const KILLS = [3, 7]
+const KILLS = [3, 7, 9]
 /** This share of the jobs is added at the end, to count its reads. */
 const NEW_SHARE = 1 / 20
 const WAIT_MS = 30 * 60_000
@@ -76,13 +77,22 @@ async function restart({ cluster, load }: Site): Promise<number> {
   return (performance.now() - since) / 1_000
 }
 
-/** The batch that is on its way is sent again afterwards, and must be added once. */
-async function killDuringAdd(site: Site): Promise<void> {
+/** The batch that is on its way is sent again afterwards, and must be added once. @returns see `restart` */
+async function killDuringAdd(site: Site): Promise<number> {
   const { load } = site
   const adding = load.addUpTo(load.added + 5_000).catch(() => {})
   await sleep(5)
-  site.context.say(`killed, and back after ${(await restart(site)).toFixed(1)} s`)
+  const seconds = await restart(site)
+  site.context.say(`killed, and back after ${seconds.toFixed(1)} s`)
   await adding
+  return seconds
+}
+
+/** What the node has written for the snapshots that its log reports, over all its starts. */
+function snapshotBytes({ cluster }: Site): number {
+  const log = readFileSync(cluster.node(1).logPath, 'latin1')
+  const taken = log.matchAll(/"writtenBytes":(\d+),"msg":"snapshot taken"/g)
+  return Array.from(taken, ([, bytes]) => Number(bytes)).reduce((sum, each) => sum + each, 0)
 }
 
 async function passThrough(site: Site): Promise<void> {
@@ -91,6 +101,7 @@ async function passThrough(site: Site): Promise<void> {
   const emptySeconds = await restart(site)
   const emptyBytes = await usedBytes(site)
   let peak = 0
+  const busySeconds: number[] = []
   for (let tenth = 1; tenth <= 10; tenth += 1) {
     const [since, before] = [performance.now(), load.done]
     await load.passUpTo(Math.max(load.added, Math.ceil((jobs * tenth) / 10)))
@@ -99,13 +110,16 @@ async function passThrough(site: Site): Promise<void> {
     context.say(
       `${load.done} jobs done, ${Math.round(rate)} a second, peak of ${Math.round(peak)} MiB`,
     )
-    if (KILLS.includes(tenth)) await killDuringAdd(site)
+    if (KILLS.includes(tenth)) busySeconds.push(await killDuringAdd(site))
   }
   expectCount('done jobs', await load.figure('done'), load.added)
   expectCount('ids', await load.figure('ids'), load.added)
   report(site, 'memory for an id', ((await usedBytes(site)) - emptyBytes) / jobs, 'bytes', 12)
   report(site, 'disk for a job with a result', (await load.figure('ids-disk')) / jobs, 'bytes')
   report(site, 'peak resident memory', peak, 'MiB', MEMORY_MIB)
+  report(site, 'snapshots written for a job', snapshotBytes(site) / jobs, 'bytes')
+  const slowest = Math.max(...busySeconds) - emptySeconds
+  report(site, 'the slowest restart under load is slower by', slowest, 's', 5)
   report(site, 'a restart is slower by', (await restart(site)) - emptySeconds, 's', 5)
   await countReads(site)
   await load.checkSamples(SAMPLES)

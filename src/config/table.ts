@@ -231,7 +231,7 @@ export const OPTIONS = {
     kind: 'size',
     default: 256 * MiB,
     range: [1 * MiB, 64 * GiB],
-    doc: 'Log growth that triggers a shard’s snapshot, or the last snapshot’s size if larger. A quarter of it is enough when writes pause. A snapshot is also taken when the log took two seconds, and five times the last snapshot’s time, to apply, or once that time when writes pause.',
+    doc: 'Log growth that triggers a shard’s snapshot, or the last snapshot’s size if larger, without the indexes of job ids. A quarter of it is enough when writes pause. A snapshot is also taken when the log would take two seconds to replay, and five times what the last snapshot cost the processor or the disk.',
   },
   'cluster.storage.log_tail_bytes': {
     kind: 'size',

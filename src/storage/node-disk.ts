@@ -199,7 +199,8 @@ class NodeFile implements DiskFile {
 
   read(position: number, length: number, into?: Buffer): Buffer {
     return guard(`read ${this.#path}`, () => {
-      const wanted = Math.max(0, Math.min(length, this.size() - position))
+      const fits = into !== undefined && into.length >= length
+      const wanted = fits ? length : Math.max(0, Math.min(length, this.size() - position))
       const bytes = into !== undefined && into.length >= wanted ? into : Buffer.allocUnsafe(wanted)
       let at = 0
       while (at < wanted) {

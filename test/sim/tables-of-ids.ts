@@ -19,6 +19,7 @@ export function sizeTablesFor(seed: number): () => void {
 /** Looks at one replica of each table. @returns what has happened to each, in words for a run's counts */
 export function factsOfTables({ machines }: Cluster, keys: readonly string[]): string[] {
   const replicas = machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
+  const packs = machines.map(({ disk }) => disk.paths().filter(path => path.endsWith('.pack')))
   return keys.flatMap(key => {
     const table = replicas
       .map(({ machine }) => machine.keyspace?.inspect(key))
@@ -29,6 +30,7 @@ export function factsOfTables({ machines }: Cluster, keys: readonly string[]): s
       'tables that were swept': table.entriesAdded > table.length,
       'tables with several generations': table.jobIndex.generations.length > 1,
       'tables with copies': table.jobIndex.copiedTo.ms > 0,
+      'tables on a node with several packs': packs.some(({ length }) => length > 1),
       'tables with extents': table.storedBytes > 0,
     }
     return Object.keys(facts).filter(fact => facts[fact])

@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { Piece } from '../../../src/base/piece.ts'
 import { BatchEncoder, type BatchItem } from '../../../src/storage/batch-encoder.ts'
 import { checkRecord } from '../../../src/storage/record.ts'
 import {
@@ -21,6 +22,8 @@ import { CONF, entry, Rig } from '../../unit/storage/rig.ts'
 const PATH = new URL('./storage.hex', import.meta.url)
 /** Header, one frame and the trailer. */
 const SNAPSHOT_BYTES = 128
+/** Those, and a reference. */
+const REFERRING_BYTES = 160
 const HEADER = {
   nodeId: 2,
   number: 7,
@@ -47,6 +50,11 @@ function samples(): Map<string, Buffer> {
   const rig = new Rig()
   rig.open()
   rig.file(4, { index: 9, term: 2, conf: CONF }, Buffer.from('the state of a shard'))
+  const draft = rig.storage.snapshots.create(5, { index: 9, term: 2, conf: CONF })
+  const piece = new Piece(Buffer.from('a piece'))
+  draft.add(Buffer.from('bytes before .......'), [{ at: 13, piece }])
+  draft.commit(error => assert.equal(error, null))
+  rig.loop.run()
   return new Map([
     ['segment header', header],
     [
@@ -88,6 +96,11 @@ function samples(): Map<string, Buffer> {
     ['snapshot header', encodeSnapshotHeader(4, 2, { index: 9, term: 2, conf: CONF })],
     // Up to its trailer: what a disk may put behind it is no part of the format.
     ['snapshot file', rig.disk.bytes('/n1/snapshots/4-9-2.snap').subarray(0, SNAPSHOT_BYTES)],
+    [
+      'snapshot file with a reference',
+      rig.disk.bytes('/n1/snapshots/5-9-2.snap').subarray(0, REFERRING_BYTES),
+    ],
+    ['pack', rig.disk.bytes('/n1/snapshots/5-2.pack').subarray(0, piece.bytes.length)],
   ])
 }
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
+import { Piece } from '../../../../src/base/piece.ts'
 import { SnapshotTaker, type Subject } from '../../../../src/replica/snapshots/snapshot-taker.ts'
 import { FakeClock } from '../../../support/clock.ts'
 import { append, CONF, entries, Rig as StorageRig } from '../../storage/rig.ts'
@@ -78,42 +79,75 @@ test('slow-replay: a short log that took long to apply gets a snapshot, unless s
   assert.deepEqual(taken, [false, true, false, true])
 })
 
-test('after a second without writes, a log needs to take only as long as the last snapshot', () => {
-  const { takesAt, clock } = rig({ ms: 3_000 })
-  assert.equal(takesAt({ msSinceSnapshot: 2_000 }), true)
-  const takesAfter = (ms, msSinceSnapshot) => {
-    clock.advance(ms)
-    return takesAt({ applied: 5, msSinceSnapshot })
+/** Runs turns until the snapshot that is asked for is on disk. `meanwhile` runs after each. */
+function takeWhole({ taker, replica, disk }, meanwhile = () => {}) {
+  taker.want(SHARD)
+  do {
+    taker.slice(new Map([[SHARD, replica]]), () => Number.POSITIVE_INFINITY)
+    meanwhile()
+    disk.loop.run()
+  } while (taker.isTaking)
+}
+
+test('the time that a snapshot waits for a busy node does not put off the next one', () => {
+  const made = rig()
+  takeWhole(made, () => made.clock.advance(10_000))
+  assert.equal(made.takesAt({ msSinceSnapshot: 2_000 }), true)
+})
+
+test('a snapshot begins earlier by the log that grew while the last one was written', () => {
+  const made = rig()
+  takeWhole(made, () => (made.replica.msSinceSnapshot = 700))
+  const taken = [1_299, 1_300].map(ms => made.takesAt({ msSinceSnapshot: ms }))
+  assert.deepEqual(taken, [false, true])
+})
+
+test('a snapshot that is quick to make still costs the time of a disk', () => {
+  const made = rig({ bytes: 1024 * 1024 })
+  made.replica.machine.wantsSnapshot = true
+  takeWhole(made)
+  const taken = [19, 20].map(ms => made.takesAt({ msSinceSnapshot: ms }))
+  assert.deepEqual(taken, [false, true])
+})
+
+test('pieces are written once, so their bytes and their time do not put off the next snapshot', () => {
+  for (const change of [{ bytesSinceSnapshot: LOG_BYTES }, { msSinceSnapshot: 2_000 }]) {
+    const made = rig()
+    made.replica.machine.snapshot = () => {
+      const chunks = [Buffer.alloc(100_010)]
+      made.clock.time += 1_000
+      const next = (_bytes, holes) => {
+        holes.push({ at: 10, piece: new Piece(randomBytes(100_000)) })
+        return chunks.pop() ?? null
+      }
+      return { next, close() {} }
+    }
+    takeWhole(made)
+    assert.equal(made.takesAt(change), true)
   }
-  assert.deepEqual([takesAfter(0, 2_999), takesAfter(5_000, 2_999)], [false, false])
-  assert.deepEqual([takesAfter(0, 3_000), takesAfter(1_000, 3_000)], [false, true])
 })
 
 test('a large snapshot takes more chunks a turn while they are quick to make, and its file is whole', () => {
-  const { taker, replica, clock, disk } = rig()
-  const [asked, made] = [[], []]
+  const made = rig()
+  const { replica, clock, disk } = made
+  const [chunks, totals] = [[], []]
   replica.machine.snapshot = () => ({
     next(bytes) {
-      if (asked.length === 74) return null
-      asked.push(bytes / limits.snapshotChunkBytes)
-      clock.time += (asked.length <= 70 ? 0.1 : 2) * asked.at(-1)
-      made.push(randomBytes(bytes + 3))
-      return made.at(-1)
+      if (chunks.length === 100) return null
+      clock.time += chunks.length < 95 ? 0.1 : 2
+      chunks.push(randomBytes(bytes + 3))
+      return chunks.at(-1)
     },
     close() {},
   })
-  taker.want(SHARD)
-  for (let turn = 0; turn < 80; turn += 1) {
-    taker.slice(new Map([[SHARD, replica]]), () => Number.POSITIVE_INFINITY)
-    disk.loop.run()
-  }
-  assert.deepEqual(asked.slice(62), [1, 1, 2, 4, 8, 16, 16, 16, 16, 1, 1, 1])
+  takeWhole(made, () => totals.push(chunks.length))
+  assert.deepEqual(totals.slice(62), [62, 63, 79, 95, 97, 99, 100])
   const frames = []
   disk.storage.snapshots
     .open(SHARD, disk.storage.snapshots.newest(SHARD))
-    .readAll(bytes => frames.push(bytes))
+    .readAll({ write: bytes => frames.push(Buffer.from(bytes)) })
   assert.ok(frames.every(({ length }) => length <= limits.snapshotChunkBytes + 3))
-  assert.ok(Buffer.concat(frames).equals(Buffer.concat(made)))
+  assert.ok(Buffer.concat(frames).equals(Buffer.concat(chunks)))
 })
 
 test('snapshot-amid-a-replay: after a start, a snapshot waits for the end of the log, unless it is asked for', () => {
