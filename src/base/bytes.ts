@@ -5,7 +5,7 @@
 // machine/stream/stream-id.ts.
 
 import { assert } from './assert.ts'
-import { type Hole, type Piece, pieceLimits } from './piece.ts'
+import { type Hole, type Tile, tileLimits } from './tile.ts'
 
 const CAPACITY_MIN = 256
 const VARINT_BYTES_MAX = 10
@@ -101,7 +101,7 @@ function readBigVarint(source: Uint8Array, at: number, low: bigint): number | bi
 
 /** Appends to a buffer that grows. */
 export class Writer {
-  /** If this is set, `piece` leaves a hole and lists it here. */
+  /** If this is set, `tile` leaves a hole and lists it here. */
   holes: Hole[] | null = null
   #buffer: Buffer
   #length = 0
@@ -162,14 +162,14 @@ export class Writer {
   }
 
   /** Like `raw`, for bytes that never change. */
-  piece(piece: Piece): void {
-    const { length } = piece.bytes
-    if (this.holes === null || length < pieceLimits.bytesMin) {
-      this.raw(piece.bytes)
+  tile(tile: Tile): void {
+    const { length } = tile.bytes
+    if (this.holes === null || length < tileLimits.bytesMin) {
+      this.raw(tile.bytes)
       return
     }
     this.#reserve(length)
-    this.holes.push({ at: this.#length, piece })
+    this.holes.push({ at: this.#length, tile })
     this.#length += length
   }
 
@@ -220,8 +220,8 @@ export class Writer {
  * read, and every method returns zero or an empty value.
  */
 export class Reader {
-  /** The piece that `restInto` has filled. */
-  filled: Piece | null = null
+  /** The tile that `restInto` has filled. */
+  filled: Tile | null = null
   readonly #bytes: Buffer
   #at: number
   readonly #end: number
@@ -351,11 +351,11 @@ export class Reader {
     return copy
   }
 
-  /** Copies all that is left into a piece of that length. */
-  restInto(piece: Piece): void {
-    piece.bytes.set(this.#bytes.subarray(this.#at, this.#end))
+  /** Copies all that is left into a tile of that length. */
+  restInto(tile: Tile): void {
+    tile.bytes.set(this.#bytes.subarray(this.#at, this.#end))
     this.#at = this.#end
-    this.filled = piece
+    this.filled = tile
   }
 
   /** A copy of the bytes that `Writer.bytes` wrote. */

@@ -28,7 +28,7 @@
 import { assert } from '../base/assert.ts'
 import { type Reader, Writer } from '../base/bytes.ts'
 import { crc32c, joinCrc32c } from '../base/crc32c.ts'
-import type { Hole, Piece } from '../base/piece.ts'
+import type { Hole, Tile } from '../base/tile.ts'
 import type { Index, Ms } from '../base/types.ts'
 import {
   allFrames,
@@ -178,10 +178,10 @@ export class SnapshotCut {
       let from = writer.length
       if (!this.#frames.write(writer)) this.#writeEnd(writer)
       for (; holes !== null && summed < holes.length; summed += 1) {
-        const { at, piece } = holes[summed] as Hole
+        const { at, tile } = holes[summed] as Hole
         const before = crc32c(writer.view(from, at), this.#checksum)
-        this.#checksum = joinCrc32c(before, piece.checksum, piece.bytes.length)
-        from = at + piece.bytes.length
+        this.#checksum = joinCrc32c(before, tile.checksum, tile.bytes.length)
+        from = at + tile.bytes.length
       }
       this.#checksum = crc32c(writer.view(from, writer.length), this.#checksum)
     }
@@ -213,8 +213,8 @@ type KeyHead = {
 
 /** Restores a state from the bytes of a snapshot, which come in chunks of any size. */
 export class SnapshotBuilder {
-  /** See `SnapshotWriter.lastPiece`. */
-  lastPiece: Piece | null = null
+  /** See `SnapshotWriter.lastTile`. */
+  lastTile: Tile | null = null
   readonly #install: (state: State) => void
   readonly #keyspace = new Keyspace()
   readonly #ownership = new Ownership(this.#keyspace)
@@ -255,13 +255,13 @@ export class SnapshotBuilder {
   }
 
   write(chunk: Uint8Array): void {
-    this.lastPiece = null
+    this.lastTile = null
     this.#frames.read(chunk, (type, reader, frame) => {
       this.#readFrame(type, reader)
       this.#checksum = crc32c(frame, this.#checksum)
-      this.lastPiece = reader.filled
+      this.lastTile = reader.filled
     })
-    if (!this.#frames.isBetweenFrames) this.lastPiece = null
+    if (!this.#frames.isBetweenFrames) this.lastTile = null
   }
 
   #readFrame(type: number, reader: Reader): void {

@@ -6,11 +6,11 @@ import type { Argv } from '../base/argv.ts'
 import type { BatchScreen, ExtentKeeper, ExtentName, PendingFetch } from '../base/extent.ts'
 import type { Grants } from '../base/grant.ts'
 import type { NodeStatus } from '../base/node-status.ts'
-import type { Hole, Piece } from '../base/piece.ts'
 import type { Pop } from '../base/pop.ts'
 import type { ProducerMark } from '../base/producer-mark.ts'
 import type { ReplicaId } from '../base/replica-id.ts'
 import type { SlotOwnership } from '../base/slot-ownership.ts'
+import type { Hole, Tile } from '../base/tile.ts'
 import type { Index, Ms, NodeId, ShardId, Slot, Term } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import type { ConfState, Message } from '../raft/message.ts'
@@ -21,7 +21,7 @@ export interface SnapshotReader {
   /**
    * About the next `bytesMax` bytes; null: that was all. Valid until the next call.
    *
-   * @param holes an empty list. With it, the reader may leave out pieces, which it lists there in order
+   * @param holes an empty list. With it, the reader may leave out tiles, which it lists there in order
    */
   next(bytesMax: number, holes?: Hole[]): Uint8Array | null
   /** The files that the state names. Absent: none. */
@@ -34,8 +34,8 @@ export interface SnapshotReader {
 export interface SnapshotWriter {
   /** The caller may reuse the chunk's memory. */
   write(chunk: Uint8Array): void
-  /** The piece of the new state that has the last bytes of the last chunk, if there is one. */
-  readonly lastPiece?: Piece | null
+  /** The tile of the new state that has the last bytes of the last chunk, if there is one. */
+  readonly lastTile?: Tile | null
   /** After the last chunk: the files that the state names. Absent: none. */
   readonly extents?: readonly ExtentName[]
   /** Keeps no data from now on, so `finish` must not follow. Absent: the state is always small. */

@@ -1,8 +1,8 @@
-// Writes a snapshot file, and a pack with its new pieces. snapshot-file.ts has their formats.
+// Writes a snapshot file, and a pack with its new tiles. snapshot-file.ts has their formats.
 
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
-import type { Hole, Piece } from '../base/piece.ts'
+import type { Hole, Tile } from '../base/tile.ts'
 import type { NodeId, ShardId } from '../base/types.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
 import { ByteCursor, padded } from './cursor.ts'
@@ -38,7 +38,7 @@ type Plan = {
   readonly meta: SnapshotMeta
   /** The packs that it may refer to. */
   readonly oldPacks: ReadonlySet<Pack>
-  /** The pack for all other pieces. It has no file yet. */
+  /** The pack for all other tiles. It has no file yet. */
   readonly newPack: Pack
   readonly places: Places
   /** Runs when the file is durable under its name, or with null when it is removed. */
@@ -139,21 +139,21 @@ export class SnapshotDraft {
   add(bytes: Uint8Array, holes: readonly Hole[]): void {
     assert(this.#state === 'idle', 'bytes are added to a snapshot between its writes')
     let from = 0
-    for (const { at, piece } of holes) {
+    for (const { at, tile } of holes) {
       if (at > from) this.#addBytes(bytes.subarray(from, at))
-      this.#addPiece(piece)
-      from = at + piece.bytes.length
+      this.#addTile(tile)
+      from = at + tile.bytes.length
     }
     if (from === 0 || from < bytes.length) this.#addBytes(bytes.subarray(from))
   }
 
   flush(done: DiskDone): void {
-    const hasPieces = this.#pack.hasBytes
+    const hasTiles = this.#pack.hasBytes
     this.#run(done, end => {
-      if (hasPieces) this.#pack.file ??= this.#disk.open(this.#plan.newPack.path, 'create')
-      const next = afterAll(hasPieces ? 2 : 1, end)
+      if (hasTiles) this.#pack.file ??= this.#disk.open(this.#plan.newPack.path, 'create')
+      const next = afterAll(hasTiles ? 2 : 1, end)
       this.#own.write(next)
-      if (hasPieces) this.#pack.write(next)
+      if (hasTiles) this.#pack.write(next)
     })
   }
 
@@ -193,15 +193,15 @@ export class SnapshotDraft {
     this.ownBytes += length
   }
 
-  #addPiece(piece: Piece): void {
+  #addTile(tile: Tile): void {
     const { oldPacks, newPack, places } = this.#plan
-    const { bytes, checksum } = piece
-    const place = places.get(piece)
+    const { bytes, checksum } = tile
+    const place = places.get(tile)
     const isStored = place?.checksum === checksum && oldPacks.has(place.pack as Pack)
     const { pack, at } = isStored ? place : { pack: newPack, at: this.#pack.end }
     const frame = { pack, at, offset: this.size, length: bytes.length, checksum }
     if (!isStored) this.#pack.extend(bytes.length).putBytes(bytes)
-    places.set(piece, frame)
+    places.set(tile, frame)
     this.#putFrame(REFERENCE_MARK, encodeReference(frame))
     this.#frames.push(frame)
     this.size += bytes.length

@@ -13,10 +13,10 @@
 // verifies the whole file. A file without a trailer is not a snapshot.
 //
 // A file has version 2 if it has references, and otherwise version 1. A *pack* is a file <shard>-<number>.pack, which has
-// nothing but the bytes of pieces (base/piece.ts).
+// nothing but the bytes of tiles (base/tile.ts).
 
 import { crc32c } from '../base/crc32c.ts'
-import type { Piece } from '../base/piece.ts'
+import type { Tile } from '../base/tile.ts'
 import type { Index, NodeId, ShardId, Term } from '../base/types.ts'
 import type { SnapshotMeta } from '../raft/message.ts'
 import { ByteCursor, confBytes, padded, putConf, takeConf } from './cursor.ts'
@@ -99,8 +99,8 @@ export type Frame = {
   readonly checksum: number
 }
 
-/** Where each piece was last written or read. */
-export type Places = WeakMap<Piece, Frame>
+/** Where each tile was last written or read. */
+export type Places = WeakMap<Tile, Frame>
 
 /** What a complete and valid file contains. */
 export type SnapshotContent = {
@@ -233,7 +233,7 @@ function readReference(
 }
 
 /** Takes the bytes of a state, which are valid during the call. See `SnapshotWriter`. */
-type StateSink = { write(bytes: Buffer): void; readonly lastPiece?: Piece | null }
+type StateSink = { write(bytes: Buffer): void; readonly lastTile?: Tile | null }
 
 /** Reads a snapshot. Each frame is verified again. */
 export class SnapshotFile {
@@ -292,7 +292,7 @@ export class SnapshotFile {
 
   /**
    * Reads the whole state synchronously. For a start, when the node serves nobody. The next snapshot can then refer to
-   * the pieces that were read.
+   * the tiles that were read.
    */
   readAll(sink: StateSink): void {
     let memory = Buffer.alloc(0)
@@ -302,13 +302,12 @@ export class SnapshotFile {
         memory = Buffer.concat([memory.subarray(0, used)], 2 * (used + frame.length))
       this.#readFrame(frame, memory.subarray(used))
       used += frame.length
-      // A piece goes with the bytes before it, which the sink would otherwise have to join with it.
+      // A tile goes with the bytes before it, which the sink would otherwise have to join with it.
       if (frame.pack === null && this.#frames[i + 1]?.pack) continue
       sink.write(memory.subarray(0, used))
       used = 0
-      const piece = sink.lastPiece
-      if (frame.pack !== null && piece?.bytes.length === frame.length)
-        this.#places.set(piece, frame)
+      const tile = sink.lastTile
+      if (frame.pack !== null && tile?.bytes.length === frame.length) this.#places.set(tile, frame)
     }
   }
 

@@ -4,7 +4,7 @@
 // (SnapshotDraft.commit). Then a record in the log names it (Storage.write with `snapshot`). The file
 // before it stays until that record is durable. So a crash leaves the old state or the new one (raft.md 5).
 //
-// A snapshot writes the pieces that no pack has yet into a new pack, and refers to the others. A pack is durable before
+// A snapshot writes the tiles that no pack has yet into a new pack, and refers to the others. A pack is durable before
 // the first snapshot that refers to it has its name, and stays until the removal of the last one is durable.
 
 import type { Index, NodeId, ShardId } from '../base/types.ts'
@@ -50,12 +50,12 @@ export class SnapshotStore {
     this.#nodeId = nodeId
   }
 
-  /** Bytes of the states in all files, with the pieces in packs that are no longer needed. */
+  /** Bytes of the states in all files, with the tiles in packs that are no longer needed. */
   get bytes(): number {
     return sumOf(this.#contents().map(ownBytesOf)) + sumOf([...this.#packs].map(pack => pack.bytes))
   }
 
-  /** Like `bytes`, without those pieces. */
+  /** Like `bytes`, without those tiles. */
   get neededBytes(): number {
     const contents = this.#contents()
     const packs = new Map(contents.flatMap(content => [...content.packs]))
@@ -223,7 +223,7 @@ export class SnapshotStore {
     }
   }
 
-  /** The packs that a shard's next snapshot may refer to. It writes the pieces of all others again. */
+  /** The packs that a shard's next snapshot may refer to. It writes the tiles of all others again. */
   #usablePacks(shard: ShardId): Set<Pack> {
     const usable = [...(this.#files.get(shard)?.at(-1)?.packs ?? [])]
       .filter(([pack, needed]) => needed >= pack.bytes * NEEDED_SHARE_MIN)

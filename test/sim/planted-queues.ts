@@ -8,6 +8,26 @@ const DEFINITION = 'src/machine/stream/jobs/definition.ts'
 
 export const queueBugs: readonly Planted[] = [
   {
+    name: 'pack-not-synced',
+    what: 'a snapshot counts before its new pack is durable',
+    edits: [
+      { file: 'src/storage/snapshot-draft.ts', from: 'pack.syncLater(next)', to: 'next(null)' },
+    ],
+    caughtBy: MODEL,
+  },
+  {
+    name: 'old-pack-removed',
+    what: 'a pack is removed although a later snapshot refers to it',
+    edits: [
+      {
+        file: 'src/storage/snapshot-store.ts',
+        from: 'filter(pack => !users.some(packs => packs.has(pack)))',
+        to: 'filter(pack => pack.uses > 1 || !users.some(packs => packs.has(pack)))',
+      },
+    ],
+    caughtBy: MODEL,
+  },
+  {
     name: 'further-group-comes-first',
     what: 'the worker of a further group does not create `workers`, so its acks delete the jobs',
     edits: [

@@ -1,13 +1,13 @@
 // Makes tables of ids collide, split, roll over and sweep with a few records. It applies to all machines of the process.
 
-import { pieceLimits } from '../../src/base/piece.ts'
+import { tileLimits } from '../../src/base/tile.ts'
 import { generationLimits } from '../../src/machine/stream/jobs/table/generation.ts'
 import { rowLimits } from '../../src/machine/stream/jobs/table/hash-rows.ts'
 import { blockLimits } from '../../src/machine/stream/jobs/table/job-table.ts'
 import { sweepLimits } from '../../src/machine/stream/jobs/table/sweep.ts'
 import { packLimits } from '../../src/storage/snapshot-store.ts'
 
-const ALL = [blockLimits, generationLimits, packLimits, pieceLimits, rowLimits, sweepLimits]
+const ALL = [blockLimits, generationLimits, packLimits, tileLimits, rowLimits, sweepLimits]
 const USUAL = ALL.map(limits => ({ ...limits }))
 
 /** @returns what undoes it */
@@ -19,7 +19,7 @@ export function useSmallTables({
   Object.assign(generationLimits, { hashes, records })
   blockLimits.records = blockRecords
   Object.assign(rowLimits, { changesMin: 4, bucketRows: 8 })
-  pieceLimits.bytesMin = 16
+  tileLimits.bytesMin = 16
   packLimits.uses = 6
   Object.assign(sweepLimits, { stepRecords: 16, garbageMin: 8 })
   return () => {

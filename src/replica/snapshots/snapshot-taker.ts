@@ -6,7 +6,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { limits } from '../../base/limits.ts'
 import type { Logger } from '../../base/log.ts'
-import type { Hole } from '../../base/piece.ts'
+import type { Hole } from '../../base/tile.ts'
 import type { Index, Ms, ShardId } from '../../base/types.ts'
 import type { ConfState, SnapshotMeta } from '../../raft/message.ts'
 import { DiskError } from '../../storage/disk.ts'
@@ -61,7 +61,7 @@ const STEP_MS: Ms = 3
 /** A snapshot costs at least the time that a disk of this speed needs for it. */
 const DISK_BYTES_PER_MS = 256 * 1024
 
-/** What each further snapshot would cost again. Pieces do not count, since they are written once. */
+/** What each further snapshot would cost again. Tiles do not count, since they are written once. */
 type Cost = {
   readonly bytes: number
   /** The time of the processor or of the disk. The time that has passed says more about the load than about the snapshot. */

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { Piece } from '../../../src/base/piece.ts'
+import { Tile } from '../../../src/base/tile.ts'
 import { BatchEncoder, type BatchItem } from '../../../src/storage/batch-encoder.ts'
 import { checkRecord } from '../../../src/storage/record.ts'
 import {
@@ -51,8 +51,8 @@ function samples(): Map<string, Buffer> {
   rig.open()
   rig.file(4, { index: 9, term: 2, conf: CONF }, Buffer.from('the state of a shard'))
   const draft = rig.storage.snapshots.create(5, { index: 9, term: 2, conf: CONF })
-  const piece = new Piece(Buffer.from('a piece'))
-  draft.add(Buffer.from('bytes before .......'), [{ at: 13, piece }])
+  const tile = new Tile(Buffer.from('of tile'))
+  draft.add(Buffer.from('bytes before .......'), [{ at: 13, tile }])
   draft.commit(error => assert.equal(error, null))
   rig.loop.run()
   return new Map([
@@ -100,7 +100,7 @@ function samples(): Map<string, Buffer> {
       'snapshot file with a reference',
       rig.disk.bytes('/n1/snapshots/5-9-2.snap').subarray(0, REFERRING_BYTES),
     ],
-    ['pack', rig.disk.bytes('/n1/snapshots/5-2.pack').subarray(0, piece.bytes.length)],
+    ['pack', rig.disk.bytes('/n1/snapshots/5-2.pack').subarray(0, tile.bytes.length)],
   ])
 }
 

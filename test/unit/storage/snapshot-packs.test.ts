@@ -1,20 +1,20 @@
-// Snapshots write each piece once, and their packs stay exactly as long as they are needed.
+// Snapshots write each tile once, and their packs stay exactly as long as they are needed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Piece } from '../../../src/base/piece.ts'
+import { Tile } from '../../../src/base/tile.ts'
 import { packLimits } from '../../../src/storage/snapshot-store.ts'
 import { append, CONF, entries, Rig, seeded } from './rig.ts'
 
-const PIECE_BYTES = 4_096
+const TILE_BYTES = 4_096
 const HEAD = Buffer.from('head')
 const random = seeded(7)
 
 const metaAt = (index: number) => ({ index, term: 1, conf: CONF })
-const piecesOf = (count: number): Piece[] =>
-  Array.from({ length: count }, () => new Piece(random.bytes(PIECE_BYTES)))
-const stateOf = (pieces: readonly Piece[]): Buffer =>
-  Buffer.concat(pieces.flatMap(({ bytes }) => [HEAD, bytes]))
+const tilesOf = (count: number): Tile[] =>
+  Array.from({ length: count }, () => new Tile(random.bytes(TILE_BYTES)))
+const stateOf = (tiles: readonly Tile[]): Buffer =>
+  Buffer.concat(tiles.flatMap(({ bytes }) => [HEAD, bytes]))
 const filesOf = (rig: Rig, ending = ''): string[] =>
   rig.disk.paths().filter(path => path.includes('/snapshots/') && path.endsWith(ending))
 
@@ -25,10 +25,10 @@ function started(seed = 1): Rig {
   return rig
 }
 
-function begin(rig: Rig, index: number, pieces: readonly Piece[]) {
+function begin(rig: Rig, index: number, tiles: readonly Tile[]) {
   const draft = rig.storage.snapshots.create(1, metaAt(index))
-  const chunk = Buffer.concat([HEAD, Buffer.alloc(PIECE_BYTES)])
-  for (const piece of pieces) draft.add(chunk, [{ at: HEAD.length, piece }])
+  const chunk = Buffer.concat([HEAD, Buffer.alloc(TILE_BYTES)])
+  for (const tile of tiles) draft.add(chunk, [{ at: HEAD.length, tile }])
   return draft
 }
 
@@ -47,12 +47,12 @@ function finish({ storage }: Rig, draft, ended = _error => {}): void {
   })
 }
 
-/** @returns how many pieces were written */
-function take(rig: Rig, index: number, pieces: readonly Piece[]): number {
-  const draft = begin(rig, index, pieces)
+/** @returns how many tiles were written */
+function take(rig: Rig, index: number, tiles: readonly Tile[]): number {
+  const draft = begin(rig, index, tiles)
   finish(rig, draft, error => assert.equal(error, null))
   rig.loop.run()
-  return (draft.writtenBytes - draft.ownBytes) / PIECE_BYTES
+  return (draft.writtenBytes - draft.ownBytes) / TILE_BYTES
 }
 
 function readFrom(rig: Rig, file, offset = 0, length = file.size): Buffer {
@@ -68,32 +68,32 @@ function readFrom(rig: Rig, file, offset = 0, length = file.size): Buffer {
 const openNewest = ({ storage: { snapshots } }: Rig) => snapshots.open(1, snapshots.newest(1))
 const read = (rig: Rig): Buffer => readFrom(rig, openNewest(rig))
 
-/** Restores the pieces of the newest snapshot, as a machine does. */
-function load(rig: Rig): Piece[] {
-  const pieces = []
+/** Restores the tiles of the newest snapshot, as a machine does. */
+function load(rig: Rig): Tile[] {
+  const tiles = []
   openNewest(rig).readAll({
-    write: bytes => pieces.push(new Piece(Buffer.from(bytes.subarray(HEAD.length)))),
-    get lastPiece() {
-      return pieces.at(-1)
+    write: bytes => tiles.push(new Tile(Buffer.from(bytes.subarray(HEAD.length)))),
+    get lastTile() {
+      return tiles.at(-1)
     },
   })
-  return pieces
+  return tiles
 }
 
 /** A snapshot at 6 that has two packs. */
 function withTwoPacks(seed = 1) {
   const rig = started(seed)
-  const pieces = piecesOf(4)
-  take(rig, 5, pieces)
-  pieces.splice(1, 1, ...piecesOf(1))
-  assert.equal(take(rig, 6, pieces), 1)
-  return { rig, pieces }
+  const tiles = tilesOf(4)
+  take(rig, 5, tiles)
+  tiles.splice(1, 1, ...tilesOf(1))
+  assert.equal(take(rig, 6, tiles), 1)
+  return { rig, tiles }
 }
 
-test('a snapshot writes only new pieces, and any range of it can be read', () => {
-  const { rig, pieces } = withTwoPacks()
-  assert.equal(take(rig, 7, pieces), 0)
-  const state = stateOf(pieces)
+test('a snapshot writes only new tiles, and any range of it can be read', () => {
+  const { rig, tiles } = withTwoPacks()
+  assert.equal(take(rig, 7, tiles), 0)
+  const state = stateOf(tiles)
   for (const stage of ['before a crash', 'after it']) {
     const { snapshots } = rig.storage
     assert.equal(filesOf(rig).length, 3, stage)
@@ -101,7 +101,7 @@ test('a snapshot writes only new pieces, and any range of it can be read', () =>
       [snapshots.size(1, metaAt(7)), snapshots.neededBytes],
       [state.length, state.length],
     )
-    assert.ok(snapshots.bytes >= state.length + PIECE_BYTES)
+    assert.ok(snapshots.bytes >= state.length + TILE_BYTES)
     const file = openNewest(rig)
     for (const offset of [0, 3, 4, 4_099, 4_100, 9_000, state.length])
       for (const length of [1, 4, 4_096, 4_101, 20_000])
@@ -113,11 +113,11 @@ test('a snapshot writes only new pieces, and any range of it can be read', () =>
   }
 })
 
-test('the first snapshot after a start refers to the pieces that were loaded, unless they differ', () => {
-  const { rig, pieces } = withTwoPacks()
+test('the first snapshot after a start refers to the tiles that were loaded, unless they differ', () => {
+  const { rig, tiles } = withTwoPacks()
   rig.crash()
   const loaded = load(rig)
-  assert.deepEqual(stateOf(loaded), stateOf(pieces))
+  assert.deepEqual(stateOf(loaded), stateOf(tiles))
   loaded[2].bytes[0] ^= 1
   assert.equal(take(rig, 7, loaded), 1)
   rig.crash()
@@ -126,32 +126,32 @@ test('the first snapshot after a start refers to the pieces that were loaded, un
 
 test('a pack that is mostly dead is written again, and one that nothing needs is removed', () => {
   const rig = started()
-  const pieces = piecesOf(4)
-  const written = [4, 2, 1, 1].map((count, i) => take(rig, 5 + i, pieces.slice(0, count)))
+  const tiles = tilesOf(4)
+  const written = [4, 2, 1, 1].map((count, i) => take(rig, 5 + i, tiles.slice(0, count)))
   assert.deepEqual(written, [4, 0, 0, 1])
-  assert.equal(rig.storage.snapshots.bytes, HEAD.length + PIECE_BYTES)
+  assert.equal(rig.storage.snapshots.bytes, HEAD.length + TILE_BYTES)
   take(rig, 9, [])
   assert.deepEqual(filesOf(rig), ['/n1/snapshots/1-9-1.snap'])
 })
 
 test('damage that nobody reads does not last', () => {
   const rig = started()
-  const pieces = piecesOf(2)
-  take(rig, 1, pieces)
+  const tiles = tilesOf(2)
+  take(rig, 1, tiles)
   rig.disk.flipBit(filesOf(rig, '.pack')[0], 9)
-  for (let i = 1; i < packLimits.uses; i += 1) assert.equal(take(rig, 1 + i, pieces), 0)
-  assert.equal(take(rig, 100, pieces), 2)
+  for (let i = 1; i < packLimits.uses; i += 1) assert.equal(take(rig, 1 + i, tiles), 0)
+  assert.equal(take(rig, 100, tiles), 2)
   assert.equal(rig.crash().shard(1).damaged, null)
 })
 
 test('the number of packs has a bound, also across restarts', () => {
   const rig = started()
-  let pieces = []
+  let tiles = []
   for (let index = 1; index <= packLimits.uses + 10; index += 1) {
-    take(rig, index, [...pieces, ...piecesOf(1)])
+    take(rig, index, [...tiles, ...tilesOf(1)])
     assert.ok(filesOf(rig, '.pack').length <= packLimits.uses)
     rig.restart()
-    pieces = load(rig)
+    tiles = load(rig)
   }
   assert.equal(filesOf(rig, '.pack').length, packLimits.uses)
 })
@@ -171,27 +171,27 @@ for (const [name, damage] of Object.entries(DAMAGES)) {
   })
 
   test(`${name} among the packs fails a read, and the next snapshot is whole`, () => {
-    const { rig, pieces } = withTwoPacks()
+    const { rig, tiles } = withTwoPacks()
     damage(rig, filesOf(rig, '.pack')[0])
     assert.throws(() => read(rig), { name: 'DiskError' })
-    assert.equal(take(rig, 7, pieces), 3)
+    assert.equal(take(rig, 7, tiles), 3)
     rig.crash()
-    assert.deepEqual(read(rig), stateOf(pieces))
+    assert.deepEqual(read(rig), stateOf(tiles))
   })
 }
 
 test('an open reader outlasts the removal of its packs', () => {
-  const { rig, pieces } = withTwoPacks()
+  const { rig, tiles } = withTwoPacks()
   const file = openNewest(rig)
   take(rig, 7, [])
   assert.deepEqual(filesOf(rig, '.pack'), [])
-  assert.deepEqual(readFrom(rig, file), stateOf(pieces))
+  assert.deepEqual(readFrom(rig, file), stateOf(tiles))
 })
 
 test('a draft keeps its packs when their snapshot is dropped, until it ends', () => {
   for (const isAborted of [false, true]) {
-    const { rig, pieces } = withTwoPacks()
-    const more = [...pieces, ...piecesOf(1)]
+    const { rig, tiles } = withTwoPacks()
+    const more = [...tiles, ...tilesOf(1)]
     const draft = begin(rig, 7, more)
     draft.flush(() => {})
     rig.storage.snapshots.dropAll(1)
@@ -207,23 +207,23 @@ test('a draft keeps its packs when their snapshot is dropped, until it ends', ()
 test('a crash at any step leaves the old state or the new one, and no other file', () => {
   for (let seed = 1; seed <= 20; seed += 1)
     for (let steps = 0, isOver = false; !isOver; steps += 1) {
-      const { rig, pieces } = withTwoPacks(seed)
-      const next = [pieces[1], ...piecesOf(2)]
+      const { rig, tiles } = withTwoPacks(seed)
+      const next = [tiles[1], ...tilesOf(2)]
       let isRecorded = false
       finish(rig, begin(rig, 7, next), () => (isRecorded = true))
       for (let i = 0; i < steps; i += 1) isOver = !rig.loop.step()
       const log = rig.crash().shard(1)
       rig.loop.run()
       assert.equal(log.damaged, null)
-      assert.deepEqual(read(rig), stateOf(isRecorded || log.snapshot().index === 7 ? next : pieces))
+      assert.deepEqual(read(rig), stateOf(isRecorded || log.snapshot().index === 7 ? next : tiles))
       assert.equal(filesOf(rig).length, 3, `${filesOf(rig)} after ${steps} steps`)
     }
 })
 
 test('a failure of any operation on the new files leaves the old state, and a retry succeeds', () => {
   for (let failing = 1; ; failing += 1) {
-    const { rig, pieces } = withTwoPacks()
-    const next = [...pieces, ...piecesOf(1)]
+    const { rig, tiles } = withTwoPacks()
+    const next = [...tiles, ...tilesOf(1)]
     const before = filesOf(rig)
     const draft = begin(rig, 7, next)
     let count = 0

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
-import { Piece } from '../../../../src/base/piece.ts'
+import { Tile } from '../../../../src/base/tile.ts'
 import { SnapshotTaker, type Subject } from '../../../../src/replica/snapshots/snapshot-taker.ts'
 import { FakeClock } from '../../../support/clock.ts'
 import { append, CONF, entries, Rig as StorageRig } from '../../storage/rig.ts'
@@ -110,14 +110,14 @@ test('a snapshot that is quick to make still costs the time of a disk', () => {
   assert.deepEqual(taken, [false, true])
 })
 
-test('pieces are written once, so their bytes and their time do not put off the next snapshot', () => {
+test('tiles are written once, so their bytes and their time do not put off the next snapshot', () => {
   for (const change of [{ bytesSinceSnapshot: LOG_BYTES }, { msSinceSnapshot: 2_000 }]) {
     const made = rig()
     made.replica.machine.snapshot = () => {
       const chunks = [Buffer.alloc(100_010)]
       made.clock.time += 1_000
       const next = (_bytes, holes) => {
-        holes.push({ at: 10, piece: new Piece(randomBytes(100_000)) })
+        holes.push({ at: 10, tile: new Tile(randomBytes(100_000)) })
         return chunks.pop() ?? null
       }
       return { next, close() {} }

@@ -9,7 +9,7 @@
 //   rows   := (u32 rest of the hash, u32 number) x n                 (as many parts as the bucket needs)
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
-import { pieceOf } from '../../../../base/piece.ts'
+import { tileOf } from '../../../../base/tile.ts'
 import type { SnapshotParts } from '../../../encoding/part.ts'
 
 const PREFIXES = 1024
@@ -283,7 +283,7 @@ export class HashRows {
         const { writer, bytesMax } = yield
         const length = Math.min(bytesMax, rows.byteLength - at)
         writer.u8(tag)
-        writer.piece(pieceOf(rows, at, length))
+        writer.tile(tileOf(rows, at, length))
         at += length
       }
     }
@@ -293,9 +293,9 @@ export class HashRows {
   read(reader: Reader): void {
     if (this.#unread > 0) {
       const { rows } = this.#buckets.at(-1) as Bucket
-      const piece = pieceOf(rows, rows.byteLength - this.#unread, reader.left)
-      reader.restInto(piece)
-      this.#unread -= piece.bytes.length
+      const tile = tileOf(rows, rows.byteLength - this.#unread, reader.left)
+      reader.restInto(tile)
+      this.#unread -= tile.bytes.length
       return
     }
     const [first, prefixes, rows, changes] = [

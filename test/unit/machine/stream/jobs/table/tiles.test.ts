@@ -8,20 +8,20 @@ import { TableQueue } from '../../../../../support/delivery/table-queue.ts'
 import { useSmallTables } from '../../../../../support/small-tables.ts'
 import { append, CONF, entries, Rig, seeded } from '../../../../storage/rig.ts'
 
-test('the checksum of a piece continues that of the bytes before it', () => {
+test('the checksum of a tile continues that of the bytes before it', () => {
   const bytes = seeded(1).bytes(70_000)
   for (const at of [0, 1, 7, 4_464, 69_999, 70_000]) {
-    const [before, piece] = [bytes.subarray(0, at), bytes.subarray(at)]
-    assert.equal(joinCrc32c(crc32c(before), crc32c(piece), piece.length), crc32c(bytes))
+    const [before, tile] = [bytes.subarray(0, at), bytes.subarray(at)]
+    assert.equal(joinCrc32c(crc32c(before), crc32c(tile), tile.length), crc32c(bytes))
   }
 })
 
 test('snapshots write only the arrays that have changed, also after a start', t => {
   t.after(useSmallTables({ hashes: 2 ** 42, records: 2 ** 30 }))
-  const [q, rig] = [new TableQueue('pieces', 0), new Rig()]
+  const [q, rig] = [new TableQueue('tiles', 0), new Rig()]
   rig.open()
   rig.write(append(1, entries(1, 9, 1)))
-  /** @returns the bytes of pieces that were written, and of all pieces */
+  /** @returns the bytes of tiles that were written, and of all tiles */
   const take = (machine, index) => {
     const meta = { index, term: 1, conf: CONF }
     const [cut, draft] = [machine.snapshot(), rig.storage.snapshots.create(1, meta)]
