@@ -1,5 +1,5 @@
-// A *tile* is a range of a state's bytes that never changes. A node writes it to disk once, and its snapshots refer to it
-// (storage/snapshot-store.ts).
+// A *tile* is a range of a state's bytes that never changes. A node writes it to disk once, and its snapshots
+// refer to it (storage/snapshot-store.ts).
 
 import { crc32c } from './crc32c.ts'
 

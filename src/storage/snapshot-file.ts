@@ -12,8 +12,8 @@
 // frame has the checksum of its bytes, and the trailer has a checksum of all heads in order. So the trailer
 // verifies the whole file. A file without a trailer is not a snapshot.
 //
-// A file has version 2 if it has references, and otherwise version 1. A *pack* is a file <shard>-<number>.pack, which has
-// nothing but the bytes of tiles (base/tile.ts).
+// A file has version 2 if it has references, and otherwise version 1. A *pack* is a file <shard>-<number>.pack,
+// which has nothing but the bytes of tiles (base/tile.ts).
 
 import { crc32c } from '../base/crc32c.ts'
 import type { Tile } from '../base/tile.ts'

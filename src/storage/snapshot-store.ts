@@ -238,7 +238,7 @@ export class SnapshotStore {
     return [...this.#packs].filter(pack => !users.some(packs => packs.has(pack)))
   }
 
-  /** Makes removals of snapshots durable, and then removes their packs. If a crash undoes either, the next start repeats it. */
+  /** Syncs the removals of snapshots, and then removes their packs. The next start repeats what a crash undoes. */
   #settle(): void {
     const unneeded = this.#unneededPacks()
     this.#disk.syncDirectoryLater(this.#directory, error => {

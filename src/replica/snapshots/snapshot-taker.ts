@@ -17,7 +17,7 @@ import type { SnapshotReader } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 
 export type SnapshotOptions = {
-  /** A snapshot is taken when a restart would replay more bytes of log than this, and than the last snapshot has cost. */
+  /** A snapshot is taken when a restart would replay more bytes of log than this, and than the last one has cost. */
   readonly logBytes: number
   /** Bytes of log before a snapshot that are kept, for followers that are a little late. */
   readonly tailBytes: number
@@ -52,8 +52,8 @@ const REST_MS: Ms = 1_000
 const RESTING_SHARE = 1 / 4
 
 /**
- * Once a snapshot has LARGE_BYTES, a turn makes chunks for STEP_MS, or until it has STEP_BYTES to write. With one chunk a
- * turn, a busy node would take so long that a restart had much log to replay.
+ * Once a snapshot has LARGE_BYTES, a turn makes chunks for STEP_MS, or until it has STEP_BYTES to write. With one
+ * chunk a turn, a busy node would take so long that a restart had much log to replay.
  */
 const LARGE_BYTES = 16 * 1024 * 1024
 const STEP_BYTES = 4 * 1024 * 1024
@@ -64,7 +64,7 @@ const DISK_BYTES_PER_MS = 256 * 1024
 /** What each further snapshot would cost again. Tiles do not count, since they are written once. */
 type Cost = {
   readonly bytes: number
-  /** The time of the processor or of the disk. The time that has passed says more about the load than about the snapshot. */
+  /** The time of the processor or of the disk. The time that has passed would mostly measure the node's load. */
   readonly ms: Ms
   /** How long the entries took that were applied while it was written. */
   readonly lagMs: Ms
@@ -210,7 +210,8 @@ export class SnapshotTaker {
   ): void {
     const storage = this.#storage
     this.#segment = storage.currentSegment
-    let needed = this.#options.logBytes
+    // A start reads all segments, also those that it does not replay.
+    let needed = this.#options.logBytes * RESTING_SHARE
     for (const subject of subjects.values()) needed += subject.bytesSinceSnapshot
     for (const { shard, applied, installed, isDamaged } of subjects.values()) {
       const log = storage.shard(shard)

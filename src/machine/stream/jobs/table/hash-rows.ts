@@ -5,13 +5,13 @@
 // touches more than one bucket, and a snapshot or a savepoint shares all but the lists that change. In snapshots:
 //
 //   bucket := varint first prefix, varint prefixes, varint rows, varint changes, u32 start x (prefixes + 1),
-//             (f64 hash, f64 number, f64 replaced number) x changes
+//             (varint step from the hash before, varint number + 1, varint replaced number + 1) x changes
 //   rows   := (u32 rest of the hash, u32 number) x n                 (as many parts as the bucket needs)
 
 import type { Reader, Writer } from '../../../../base/bytes.ts'
 import { tileOf } from '../../../../base/tile.ts'
 import type { SnapshotParts } from '../../../encoding/part.ts'
-import { CHANGE, RowChanges } from './row-changes.ts'
+import { CHANGE, NO_NUMBER, RowChanges } from './row-changes.ts'
 
 const PREFIXES = 1024
 export const PREFIX_UNIT = 2 ** 32
@@ -307,7 +307,12 @@ export class HashRows {
     const bucket = new Bucket(first, starts, new Uint32Array(2 * rows))
     if (starts !== NO_STARTS) bytesIn(starts).set(reader.raw(starts.byteLength))
     const sorted = new Float64Array(changes * CHANGE)
-    bytesIn(sorted).set(reader.raw(sorted.byteLength))
+    for (let at = 0, hash = first * PREFIX_UNIT; at < sorted.length; at += CHANGE) {
+      hash += reader.count()
+      sorted[at] = hash
+      sorted[at + 1] = reader.count() + NO_NUMBER
+      sorted[at + 2] = reader.count() + NO_NUMBER
+    }
     bucket.changes.fill(sorted)
     if (first === 0) this.#count(this.#buckets.pop() as Bucket, -1)
     this.#buckets.push(bucket)
@@ -323,5 +328,12 @@ function writeBucket(tag: number, writer: Writer, bucket: Bucket): void {
   for (const value of [first, starts.length - 1, rows.length / 2, changes.count])
     writer.varint(value)
   if (rows.length > 0 || starts.length <= PREFIXES) writer.raw(bytesIn(starts))
-  writer.raw(bytesIn(changes.sorted()))
+  // Every snapshot writes the changes again, so they take as few bytes as they can.
+  const sorted = changes.sorted()
+  for (let at = 0, before = first * PREFIX_UNIT; at < sorted.length; at += CHANGE) {
+    writer.varint((sorted[at] as number) - before)
+    writer.varint((sorted[at + 1] as number) - NO_NUMBER)
+    writer.varint((sorted[at + 2] as number) - NO_NUMBER)
+    before = sorted[at] as number
+  }
 }
