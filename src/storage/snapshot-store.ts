@@ -28,8 +28,11 @@ import {
  * more packs than this. Tests lower it.
  */
 export const packLimits = { uses: 64 }
-/** The next snapshot does not refer to a pack of which the last one needs less than this share. */
-const NEEDED_SHARE_MIN = 1 / 2
+/**
+ * The next snapshot does not refer to a pack of which the last one needs less than this share. The tiles of a pack
+ * tend to die together, so a larger share would write many again just before their end.
+ */
+const NEEDED_SHARE_MIN = 1 / 4
 
 export class SnapshotStore {
   readonly #disk: Disk

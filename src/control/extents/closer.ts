@@ -144,7 +144,7 @@ export class Closer {
     this.#budget = { bytes: this.#extentBytes * ROUND_EXTENTS_MAX, looks: LOOKS_MAX }
     const arriving = load.state.open?.runs ?? null
     if (arriving !== null)
-      this.#closeFull(arriving, null, (id, number) =>
+      this.#closeFull(arriving, null, this.#keptBytes, (id, number) =>
         loadCommand({ kind: 'close', load: load.state.id, number, pieces: [Buffer.from(id)] }),
       )
     for (const found of this.#largest()) this.#closeTail(found, now)
@@ -187,16 +187,23 @@ export class Closer {
     if (isRoomy && this.#bursts.spares(stream, now, memoryOf(self).bytesMax)) return
     const fits = stream.storedBytes === 0 && stream.bytes < this.#extentBytes * DELAYED_EXTENTS_MAX
     if (isRoomy && fits && hasDelayed(stream)) return
-    if (this.#closeFull(stream.runs, stretchesOf(stream), closing(found)) || !isDue) return
+    // Acks would read the newest records of a table of ids back, and the cache would keep far more than this.
+    const kept = stream.jobIndex === null || isDue ? this.#keptBytes : this.#extentBytes
+    if (this.#closeFull(stream.runs, stretchesOf(stream), kept, closing(found)) || !isDue) return
     const bytes = Math.min(closableBytes(stream, this.#leastBytes), this.#extentBytes)
     if (bytes > 0) this.#close(closing(found), bytes)
   }
 
   /** @returns whether there is anything to close without need */
-  #closeFull(runs: Runs, stretches: readonly Stretch[] | null, commandOf: Closing): boolean {
+  #closeFull(
+    runs: Runs,
+    stretches: readonly Stretch[] | null,
+    kept: number,
+    commandOf: Closing,
+  ): boolean {
     const full = this.#extentBytes
     const sealed = stretches === null ? runs.tail.sealedBytes : (stretches.at(-1)?.bytes ?? 0)
-    const inTail = Math.max(0, Math.floor((sealed - this.#keptBytes) / full))
+    const inTail = Math.max(0, Math.floor((sealed - kept) / full))
     const count = inTail + Number(hasSettled(runs, full, stretches))
     for (let left = count; left > 0 && this.#budget.bytes > 0; left -= 1)
       this.#close(commandOf, full)

@@ -126,9 +126,9 @@ test('the first snapshot after a start refers to the tiles that were loaded, unl
 
 test('a pack that is mostly dead is written again, and one that nothing needs is removed', () => {
   const rig = started()
-  const tiles = tilesOf(4)
-  const written = [4, 2, 1, 1].map((count, i) => take(rig, 5 + i, tiles.slice(0, count)))
-  assert.deepEqual(written, [4, 0, 0, 1])
+  const tiles = tilesOf(8)
+  const written = [8, 2, 1, 1].map((count, i) => take(rig, 5 + i, tiles.slice(0, count)))
+  assert.deepEqual(written, [8, 0, 0, 1])
   assert.equal(rig.storage.snapshots.bytes, HEAD.length + TILE_BYTES)
   take(rig, 9, [])
   assert.deepEqual(filesOf(rig), ['/n1/snapshots/1-9-1.snap'])
