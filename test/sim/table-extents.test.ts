@@ -1,14 +1,16 @@
-// A table of ids whose records are in extents: forecasts, damage, moves and full disks.
+// A table of ids whose records are in extents: forecasts, damage, moves, full disks, and the packs of its index.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { flawsOf } from '../../src/machine/stream/extents/extent-file.ts'
 import { mapOf } from '../support/delivery/answers.ts'
 import { TableQueue } from '../support/delivery/table-queue.ts'
+import { useSmallTables } from '../support/small-tables.ts'
 import { framesOf, sentOf } from '../unit/machine/load/loading-shard.ts'
 import { ExtentScenario, FOLLOWER, LEADER, STREAM } from './extent-scenario.ts'
 import { TARGET } from './move-scenario.ts'
 import { formatPlain } from './plain.ts'
+import { Prng } from './prng.ts'
 
 const Q = `${STREAM}er`
 const TABLE = `${Q}:@jobs`
@@ -19,8 +21,8 @@ const LOST = /DATALOSS/
 class TableScenario extends ExtentScenario {
   #padding = 0
 
-  constructor(name: string) {
-    super(name, {}, { blockEntries: 50 })
+  constructor(name: string, storage = {}, knobs = {}) {
+    super(name, storage, { blockEntries: 50, ...knobs })
     this.do(`XGROUP CREATE ${Q} workers 0 MKSTREAM`)
     this.do(`XGROUP CFGSET ${Q} workers LEASE ${HOUR} MAXDELIVERIES 2 BACKOFF 0 0`)
     this.do(`XCFGSET ${Q} MAXLEN 0 ACKED`)
@@ -312,4 +314,81 @@ test('while the disks are full, an add is refused or has its record, and jobs en
     [0, 1],
   )
   story.expectAlive()
+})
+
+test('with over half of the memory used, acks of recent jobs still read nothing from disk', () => {
+  const memory = { bytesMax: 2 ** 24, otherBytes: 0.6 * 2 ** 24, countsEntries: true }
+  const memories = [memory, memory, memory]
+  const story = new TableScenario('short', { extentBytes: 32_000 }, { memories })
+  for (let round = 0; round < 12; round += 1) {
+    story.fill(`j${round}-`, 200)
+    story.pass(200)
+    story.do(`XACK ${Q} workers ${story.take(200).join(' ')}`)
+  }
+  assert.ok(story.tableAt().storedBytes > 0)
+  assert.equal(story.counter(LEADER, 'extent_cache_misses_total'), 0)
+})
+
+const packsAt = (story: TableScenario, node: number): string[] =>
+  story
+    .disk(node)
+    .paths()
+    .filter(path => path.endsWith('.pack'))
+
+for (const seed of [1, 2, 3])
+  test(`snapshots that refer to packs outlast power cuts, full disks and transfers, seed ${seed}`, t => {
+    t.after(useSmallTables({ hashes: 2 ** 42, records: 2 ** 30 }))
+    const prng = new Prng(`packs ${seed}`)
+    const story = new TableScenario(`packs ${seed}`, { snapshotLogBytes: 300 })
+    const { cluster } = story
+    const nodes = [...story.running]
+    story.fill('first', 600)
+    const ids = ['first0', 'first599']
+    let mostPacks = 0
+    for (let round = 0; round < 24; round += 1) {
+      const node = prng.pick(nodes.filter(each => each !== story.leaderOf(story.shard)))
+      const fault = prng.pick(['none', 'cut', 'cut', 'full', 'behind'])
+      let steps = prng.below(12)
+      if (fault === 'cut')
+        story.cutPowerAt(node, (_, path) => path.includes('/snapshots') && steps-- === 0)
+      if (fault === 'full') story.fillDisk(node, prng.below(30_000))
+      if (fault === 'behind') cluster.crash(node, 'kill')
+      const reply = formatPlain(story.fill(`j${round}-`, 20))
+      // A node may still count as full.
+      if (!reply.includes('MISCONF')) ids.push(`j${round}-19`)
+      story.save([story.leaderOf(story.shard)])
+      story.pass(200)
+      Object.assign(story.disk(node).faults, { before: null, quotaBytes: Infinity })
+      if (prng.chance(0.3)) for (const each of story.running) cluster.crash(each, 'power')
+      for (const each of nodes) cluster.start(each)
+      for (const each of nodes)
+        assert.deepEqual(
+          story
+            .disk(each)
+            .paths()
+            .filter(path => path.endsWith('.damaged')),
+          [],
+        )
+      story.settle()
+      mostPacks = Math.max(mostPacks, packsAt(story, node).length)
+    }
+    assert.ok(mostPacks > 1 && ids.length > 12)
+    for (const id of ids) assert.equal(story.do(story.adding(id))[1], 1, id)
+    cluster.invariants.compareStates(story.running)
+  })
+
+test('a replica whose pack is damaged is repaired by its leader', t => {
+  t.after(useSmallTables({ hashes: 2 ** 42, records: 2 ** 30 }))
+  const story = new TableScenario('damaged pack')
+  for (const prefix of ['a', 'b']) {
+    story.fill(prefix, 300)
+    story.save()
+  }
+  story.cluster.crash(FOLLOWER, 'kill')
+  story.disk(FOLLOWER).fail(packsAt(story, FOLLOWER)[0])
+  story.cluster.invariants.damaged(FOLLOWER)
+  story.cluster.start(FOLLOWER)
+  story.awaitInstall(FOLLOWER)
+  story.settle()
+  story.cluster.invariants.compareStates(story.running)
 })
