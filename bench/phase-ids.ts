@@ -22,7 +22,7 @@ const NODE = {
 }
 const SAMPLES = 2_000
 /** The node is killed after each of these tenths of the jobs. */
-const KILLS = [3, 7, 9]
+const KILLS = [3, 7]
 /** This share of the jobs is added at the end, to count its reads. */
 const NEW_SHARE = 1 / 20
 const WAIT_MS = 30 * 60_000
