@@ -1,12 +1,33 @@
-// Planted bugs in the queue API. The model of queue-model/ must find each, in seeds that were not picked for it.
+// Planted bugs in the queue API. The model of queue-model/ must find most, in seeds that were not picked for it.
 
 import type { Planted } from './planted-bug.ts'
 
 const MODEL = { seeds: '1..100', flags: ['--queues'] }
+const PACKS = { tests: 'test/sim/table-extents.test.ts' }
 const TABLE = 'src/machine/stream/jobs/table'
 const DEFINITION = 'src/machine/stream/jobs/definition.ts'
 
 export const queueBugs: readonly Planted[] = [
+  {
+    name: 'pack-not-synced',
+    what: 'a snapshot counts before its new pack is durable',
+    edits: [
+      { file: 'src/storage/snapshot-draft.ts', from: 'pack.syncLater(next)', to: 'next(null)' },
+    ],
+    caughtBy: PACKS,
+  },
+  {
+    name: 'old-pack-removed',
+    what: 'a pack is removed although a later snapshot refers to it',
+    edits: [
+      {
+        file: 'src/storage/snapshot-store.ts',
+        from: 'filter(pack => !users.some(packs => packs.has(pack)))',
+        to: 'filter(pack => pack.uses > 1 || !users.some(packs => packs.has(pack)))',
+      },
+    ],
+    caughtBy: PACKS,
+  },
   {
     name: 'further-group-comes-first',
     what: 'the worker of a further group does not create `workers`, so its acks delete the jobs',
