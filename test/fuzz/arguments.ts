@@ -536,6 +536,7 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|keys': words(stream, '0'),
   'xjob|partitions': words(stream),
   'xjob|running': words(stream, group, 'a', queueSettings, 'RUNS'),
+  'xjob|tenants': words(stream, '0', '9', ofGroup),
   'xjob|wait': words(stream, digit, '9'),
   xlen: words(stream),
   xpending: words(stream, group, fc.oneof(fc.constant<ArgvBuilder>([]), words('-', '+', '9'))),

@@ -31,6 +31,9 @@ const JOB_NEEDS = {
   configureTenant: all('XJOB TENANT KEY t {}'),
   deleteJobQueue: all('XJOB PARTITIONS KEY', 'XJOB KEYS KEY 0', 'XJOB DROP KEY END', 'UNLINK KEY'),
   retryDeadJobs: all('XGROUP REDRIVE KEY g'),
+  listTenants: all('XJOB TENANTS KEY 0 1'),
+  retryMatchingJobs: all('XJOB LIST KEY dead 0 1', 'XJOB RETRY KEY ID j'),
+  removeMatchingJobs: all('XJOB LIST KEY dead 0 1', 'XJOB REMOVE KEY ID j'),
   shortenJobIds: all(
     'XJOB PARTITIONS KEY',
     'XJOB SHORTEN KEY 1',
@@ -127,6 +130,15 @@ const ONLY_IN_CLUSTER: ReadonlySet<OperationId> = new Set([
 /** Only a cluster with slots does them. */
 const ONLY_WITH_SLOTS: ReadonlySet<OperationId> = new Set(['moveSlots', 'cancelMove', 'rebalance'])
 
+/** They need cluster version 16. */
+const NEED_TABLES: ReadonlySet<OperationId> = new Set([
+  'shortenJobIds',
+  'configureTenant',
+  'listTenants',
+  'retryMatchingJobs',
+  'removeMatchingJobs',
+])
+
 function argsOf(command: string, key: Arg): Arg[] {
   return command.split(' ').map(word => (word === 'KEY' ? key : word))
 }
@@ -147,8 +159,7 @@ export function mayDo(commands: Commands, id: OperationId, key: Arg = ''): boole
   if (id in JOB_NEEDS && !commands.hasJobs) return false
   if (id === 'deleteJobQueue' && !commands.hasPartitions) return false
   if (id === 'retryDeadJobs' && !commands.sharesQueues) return false
-  if (id === 'configureTenant' && !commands.hasTables) return false
-  if (id === 'shortenJobIds' && !commands.hasTables) return false
+  if (NEED_TABLES.has(id) && !commands.hasTables) return false
   return lacking(commands, id, key) === null
 }
 

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import io.slotcast.FakeNode;
+import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
@@ -22,9 +23,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
@@ -111,7 +114,7 @@ class JobQueueTest {
 
   /** The cluster is too old for them, but it is the relay that has to know that. */
   @Test
-  void aRowOfTheOutboxHasUniqueAndReplace() throws SQLException {
+  void aRowOfTheOutboxHasUniqueAndReplaceAndTheTenant() throws SQLException {
     var values = new ArrayList<Object>();
     var statement = proxyOf(PreparedStatement.class, (self, method, args) -> {
       if (method.getName().equals("setString")) values.add(args[1]);
@@ -121,6 +124,71 @@ class JobQueueTest {
     queue.addInTransaction(db, "a", AddOptions.builder().id("x").unique("unfinished").replace(true).build());
     assertEquals(
         Arrays.asList("mail", "\"a\"", "x", null, null, "{\"unique\":\"unfinished\",\"replace\":true}"), values);
+    queue.addInTransaction(db, "a", of("acme").build());
+    assertEquals("{\"tenant\":\"acme\"}", values.get(11));
+    assertThrows(IllegalArgumentException.class, () -> queue.addInTransaction(db, "a", of("é".repeat(33)).build()));
+  }
+
+  @Test
+  void anOldClusterGetsNoTenantAndNoFilter() {
+    var filter = JobFilter.builder().tenant("acme").build();
+    var limits = TenantSettings.builder().concurrency(1).build();
+    List<Executable> calls = List.of(
+        () -> queue.add("a", AddOptions.builder().tenant("acme").build()),
+        () -> queue.get("x", "acme"),
+        () -> queue.await("x", "acme", Void.class, Duration.ZERO),
+        () -> queue.retry("x", "acme"),
+        () -> queue.remove("x", "acme"),
+        () -> queue.list(JobState.DEAD, filter),
+        () -> queue.listNewestFirst(JobState.DEAD, filter),
+        () -> queue.retryAll(JobState.DEAD, filter),
+        () -> queue.removeAll(JobState.DEAD, filter),
+        queue::tenants,
+        () -> queue.configure(QueueSettings.builder().maxRunning(1).build()),
+        () -> queue.configure(QueueSettings.builder().tenants(limits).build()),
+        () -> queue.configureTenant("acme", limits));
+    for (Executable call : calls) assertEquals("NOT_UPGRADED", assertThrows(ReplyException.class, call).reason());
+    assertEquals(List.of(), adds);
+  }
+
+  private static AddOptions.Builder of(String tenant) {
+    return AddOptions.builder().tenant(tenant);
+  }
+
+  private List<String> sentData() {
+    return adds.stream().map(add -> add.getJobsList().stream()
+        .map(job -> job.getData().toStringUtf8().replace("\"", "")).collect(Collectors.joining(" "))).toList();
+  }
+
+  @Test
+  void tenantsShareBatchesAndKeepTheirOrder() {
+    queue.jobs.cluster.learnVersion(Jobs.TENANTS_VERSION);
+    var all = List.of(
+        queue.addAsync("held", of("acme").build()), queue.addAsync("a", of("acme").order("x").build()),
+        queue.addAsync("b", of("bolt").build()), queue.addAsync("c", of("acme").build()));
+    gate.complete(null);
+    all.forEach(CompletableFuture::join);
+    assertEquals(List.of("held", "a b c"), sentData());
+  }
+
+  @Test
+  void aTenantKeepsItsOrderWhenItsQueueTurnsOutToHavePartitions() {
+    queue.jobs.cluster.learnVersion(Jobs.TENANTS_VERSION);
+    partition = "@3";
+    var first = queue.addAsync("held", of("acme").build());
+    queue.add("plain");
+    var second = queue.addAsync("a", of("acme").build());
+    queue.add("b", of("bolt").build());
+    assertEquals(List.of("b", "held", "plain"), sentData().stream().sorted().toList());
+    gate.complete(null);
+    assertEquals(List.of("1-0@3", "1-0@3"), List.of(first.join(), second.join()));
+  }
+
+  @Test
+  void theNameOfATenantIsNoPartition() {
+    assertEquals("", KnownJob.partitionOf("tenant:ann@2:5-0"));
+    assertEquals("@3", KnownJob.partitionOf("tenant:ann@2:5-0@3"));
+    assertEquals(5, KnownJob.of(new AddedJob("tenant:7:5-0", false)).addedBy().toEpochMilli());
   }
 
   /** The node chooses the partition of a job without an order by its sequence. */
