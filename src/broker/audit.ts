@@ -15,6 +15,7 @@ import { shown } from '../machine/stream/commands/group-lookup.ts'
 import type { ClientProtocol } from '../topology/route.ts'
 import { NO_PASSWORD } from './acl/user.ts'
 import { TokenBucket } from './dispatch/token-bucket.ts'
+import type { ForwardCaller } from './forwarding/port.ts'
 import type { Session } from './sessions/session.ts'
 import { loggedWords, textsOf } from './stats/slow-log.ts'
 
@@ -106,6 +107,19 @@ export class Audit {
   /** A command ran within EXEC. */
   ran(session: Session, command: CommandInfo, argv: Argv, reply: Reply): void {
     this.#write(entryOf(session, command, argv), reply)
+  }
+
+  /** A call on jobs has changed `count` of them, each by a command like `words`. */
+  changed({ account, address }: ForwardCaller, words: readonly string[], count: number): void {
+    const user = shown(account.user?.name ?? '')
+    const command = words.map(word => shown(Buffer.from(word).latin1Slice()))
+    const changes = getOrMake(
+      account.usage.audited,
+      `${words[0]}|${words[1]}`,
+      () => new TokenBucket(),
+    )
+    const line = { user, address, door: 'admin', command }
+    this.#log({ origin: 'users', line }, `${count} jobs`, changes, CHANGES_PER_SECOND)
   }
 
   /**

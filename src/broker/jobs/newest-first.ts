@@ -29,6 +29,9 @@ type Source = {
 
 export type MergeRequest = {
   readonly layout: Layout
+  /** Only the streams from `first` up to but without `end` are read. */
+  readonly first: number
+  readonly end: number
   readonly size: number
   readonly token: string
   readonly allowPartial: boolean
@@ -49,8 +52,9 @@ function timeOf({ ahead, restEndedBy }: Source): Ms {
 }
 
 export function mergeNewestFirst(request: MergeRequest, done: Done<MergedPage>): void {
-  const { layout, token } = request
-  const cursors = token === '' ? layout.keys.map(() => '0') : token.split(SEPARATOR)
+  const { layout, token, first, end } = request
+  const startOf = (_: string, index: number): string => (index >= first && index < end ? '0' : '')
+  const cursors = token === '' ? layout.keys.map(startOf) : token.split(SEPARATOR)
   const fits = cursors.length === layout.keys.length && cursors.some(cursor => cursor !== '')
   if (fits) new Merge(request, cursors, done).begin()
   else if (layout.partitions > 0) done(badToken)

@@ -11,6 +11,8 @@ import type {
   QueueDescription,
   Redriven,
 } from '../../../broker/jobs/job-service.ts'
+import type { Matched, MatchRequest } from '../../../broker/jobs/matching.ts'
+import { COUNTING_MS, type TenantList } from '../../../broker/jobs/tenant-list.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import { isError } from '../../../machine/command.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
@@ -125,6 +127,21 @@ export async function deleteQueue(
   return { deleted: Number(isDeleted) }
 }
 
+function changeMatching(
+  action: MatchRequest['action'],
+  {
+    commands,
+    params,
+    query,
+    body: { after, ...body },
+  }: Pick<ApiCall<'removeMatchingJobs'>, 'commands' | 'params' | 'query' | 'body'>,
+): Promise<Matched> {
+  const request = { ...query, ...body, action, queue: utf8(params.key), pageToken: after }
+  return commands.changeJobs<Matched>((jobs, caller, done) =>
+    jobs.changeMatching(caller, request, done),
+  )
+}
+
 export const jobHandlers = {
   async getJobQueue({ commands, params, query: { allowPartial } }) {
     const queue = utf8(params.key)
@@ -182,14 +199,40 @@ export const jobHandlers = {
     return { retried: count, next: nextPageToken || null }
   },
 
+  async retryMatchingJobs(call) {
+    const { count, nextPageToken } = await changeMatching('RETRY', call)
+    return { retried: count, next: nextPageToken || null }
+  },
+
+  async removeMatchingJobs(call) {
+    const { count, nextPageToken } = await changeMatching('REMOVE', call)
+    return { removed: count, next: nextPageToken || null }
+  },
+
+  async listTenants({ commands, params, query: { count, after, group } }) {
+    const request = { queue: utf8(params.key), pageSize: count, pageToken: after, group }
+    const { tenants, nextPageToken, incomplete } = await commands.readJobs<TenantList>(
+      (jobs, caller, done) => jobs.listTenants(caller, request, done),
+      COUNTING_MS,
+    )
+    return {
+      tenants: tenants.map(({ settings: { rate, pausedForMs, ...same }, ...tenant }) => ({
+        ...tenant,
+        settings: { ...same, rate: rateIn(rate), pausedForMs: pausedForMs || null },
+      })),
+      next: nextPageToken || null,
+      incomplete,
+    }
+  },
+
   async listJobs({ commands, params, query }) {
-    const { state, count, after, group, newestFirst, allowPartial } = query
+    const { state, count, after, group, newestFirst, allowPartial, ...filter } = query
     const listed = state === 'schedules' ? 'recurring' : state
     const request = { queue: utf8(params.key), listed, pageSize: count, pageToken: after } as const
     // The broker tells soon which shards are down only if it may go on without them.
     const page = await commands.readJobs<JobList>(
       (jobs, caller, done) =>
-        jobs.list(caller, { ...request, group, newestFirst, allowPartial: true }, done),
+        jobs.list(caller, { ...request, group, newestFirst, filter, allowPartial: true }, done),
       PARTIAL_MS,
     )
     return {
