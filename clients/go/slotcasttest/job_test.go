@@ -42,6 +42,7 @@ func TestAJobHasDefaultsAndOptions(t *testing.T) {
 	equal(t, facts(nil), []any{7, "1-0", "1-0", "test", 1})
 	equal(t, facts(&slotcasttest.JobOptions{EntryID: "5-1"}), []any{7, "5-1", "5-1", "test", 1})
 	equal(t, facts(&slotcasttest.JobOptions{ID: "a", Queue: "mail", Delivery: 3}), []any{7, "a", "1-0", "mail", 3})
+	equal(t, slotcasttest.NewJob(t, 7, &slotcasttest.JobOptions{Tenant: "acme"}).Tenant, "acme")
 }
 
 func TestTheDataPassesThroughJSON(t *testing.T) {

@@ -1268,6 +1268,9 @@ type JobServiceListTenantsResponse struct {
 	Tenants []*TenantStatus `protobuf:"bytes,1,rep,name=tenants,proto3" json:"tenants,omitempty"`
 	// Empty after the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// A shard is still counting its dead or unread jobs, so counts may be wrong and tenants missing. The next call goes
+	// on counting.
+	Incomplete    bool `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1316,6 +1319,13 @@ func (x *JobServiceListTenantsResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *JobServiceListTenantsResponse) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
 // Request message for JobService.RetryMatching.
 type JobServiceRetryMatchingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1327,7 +1337,7 @@ type JobServiceRetryMatchingRequest struct {
 	Filter *JobFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The group whose view of the jobs counts; `workers` if empty.
 	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
-	// Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone.
+	// Empty at first, and then `next_page_token` until that is empty. Jobs that come meanwhile may be left alone.
 	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1458,13 +1468,13 @@ type JobServiceRemoveMatchingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The queue's name.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Any state; required.
+	// Any state, but for a further group only dead; required.
 	State JobState `protobuf:"varint,2,opt,name=state,proto3,enum=slotcast.v1.JobState" json:"state,omitempty"`
 	// Required. An empty one fits all jobs.
 	Filter *JobFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The group whose view of the jobs counts; `workers` if empty.
 	Group string `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`
-	// Empty at first, and then `next_page_token` until that is empty. Jobs that get the state later are left alone.
+	// Empty at first, and then `next_page_token` until that is empty. Jobs that come meanwhile may be left alone.
 	PageToken     string `protobuf:"bytes,5,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2431,10 +2441,13 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05group\x18\x04 \x01(\tR\x05group\"|\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\"\x9c\x01\n" +
 	"\x1dJobServiceListTenantsResponse\x123\n" +
 	"\atenants\x18\x01 \x03(\v2\x19.slotcast.v1.TenantStatusR\atenants\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc8\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\"\xc8\x01\n" +
 	"\x1eJobServiceRetryMatchingRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateR\x05state\x12.\n" +

@@ -25,6 +25,8 @@ class TestJobTest {
     job.withId("a").withQueue("mail").withGroup("audit").withDelivery(3).withField("order", "k");
     assertEquals(List.of("a", "5-1", "mail", "audit", 3, Map.of("order", "k")),
         List.of(job.id(), job.entryId(), job.queue(), job.group(), job.delivery(), job.fields()));
+    assertEquals("", job.tenant());
+    assertEquals("acme", job.withTenant("acme").tenant());
     refuses("the delivery is 0", () -> job.withDelivery(0));
     refuses("the id is empty", () -> job.withId(""));
   }
