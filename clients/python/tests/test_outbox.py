@@ -133,7 +133,7 @@ def test_a_row_has_every_option(db: Any, mail: slotcast.Queue[Any]) -> None:
     at = datetime(2030, 1, 2, 3, 4, 5, 678_000, UTC)
     mail.add_in_transaction(db, 1, order="ann", at=at, keep_result=False)
     mail.add_in_transaction(db, 1, delay=0, timeout=1.5, keep_result=True)
-    mail.add_in_transaction(db, 1, id="a", unique="unfinished", replace=True)
+    mail.add_in_transaction(db, 1, id="a", unique="unfinished", replace=True, tenant="ë")
     mail.add_in_transaction(db, 1, every=("a", 60), skip_if_waiting=True)
     with slotcast.connect(NOWHERE, lazy=True, middleware=[Tenants(tenant="a\0", empty="")]) as client:
         client.queue("mail").add_in_transaction(db, 1, every=("b", "0 9 * * *"))
@@ -141,7 +141,7 @@ def test_a_row_has_every_option(db: Any, mail: slotcast.Queue[Any]) -> None:
     assert rows(db, "order_key, run_at, options") == [
         ("ann", at, None),
         (None, None, {"delayMs": 0, "timeoutMs": 1500, "keepResult": True}),
-        (None, None, {"unique": "unfinished", "replace": True}),
+        (None, None, {"unique": "unfinished", "replace": True, "tenant": "ë"}),
         (None, None, {"every": {"name": "a", "rule": 60_000}, "skipIfWaiting": True}),
         (None, None, {"every": {"name": "b", "rule": "0 9 * * *"}}),
         (None, None, {"rememberIdsMs": 90_000, "partitions": 4, "fields": {"tenant": "a\0", "empty": ""}}),
@@ -158,6 +158,7 @@ def test_a_bad_job_leaves_the_transaction_usable(db: Any, mail: slotcast.Queue[A
         "cannot have an id": {"id": "a", "every": ("a", 1)},
         "replace needs an id": {"replace": True},
         "unique must be 'unfinished'": {"id": "a", "unique": "always"},
+        "at most 64 bytes": {"tenant": "ë" * 33},
         "table must be": {"table": 'a"; --'},
         "unexpected keyword": {"priority": 1},
         "cannot be JSON": {"data": object()},

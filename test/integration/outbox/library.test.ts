@@ -60,9 +60,10 @@ test('a row has every option, and only the transaction sees it', LIMIT, async t 
   const mail = client.queue('mail')
   const at = new Date('2030-01-02T03:04:05.678Z')
   const every = { name: 'daily', rule: '0 9 * * *' }
+  const own = { timeoutMs: 5, keepResult: true, tenant: 'ë' }
   const ids = [
     await mail.addInTransaction(db, "it's $1 \0", { id: 'a', order: 'b', at, keepResult: false }),
-    await mail.addInTransaction(db, [1], { delayMs: 0, timeoutMs: 5, keepResult: true }),
+    await mail.addInTransaction(db, [1], { delayMs: 0, ...own }),
     await withFields.queue('mail').addInTransaction(db, null, { every, skipIfWaiting: true }),
     await withFields
       .queue('mail', { rememberIdsMs: 90_000, partitions: 4 })
@@ -70,7 +71,7 @@ test('a row has every option, and only the transaction sees it', LIMIT, async t 
   ]
   assert.deepEqual(await rows(db, 'id, data, order_key, run_at, options'), [
     ['a', "it's $1 \0", 'b', at, null],
-    [ids[1], [1], null, null, { delayMs: 0, timeoutMs: 5, keepResult: true }],
+    [ids[1], [1], null, null, { delayMs: 0, ...own }],
     [ids[2], null, null, null, { every, skipIfWaiting: true }],
     [ids[3], {}, null, null, { fields: { tenant: 'a\0' }, rememberIdsMs: 90_000, partitions: 4 }],
   ])
@@ -87,6 +88,7 @@ test('a bad job leaves the transaction usable, and errors of the driver pass', L
   const manager = { query: db.query.bind(db), getRepository() {}, queryRunner: undefined }
   const refusals: [RegExp, () => Promise<string>][] = [
     [/^id has a NUL/, given({ id: '\0' })],
+    [/at most 64 bytes/, given({ tenant: 'ë'.repeat(33) })],
     [/^order has a NUL/, given({ order: '\0' })],
     [/^at must be before/, given({ at: 2 ** 53 - 1 })],
     [/^delayMs must be at most/, given({ delayMs: 2 ** 53 - 1 })],

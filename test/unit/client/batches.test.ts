@@ -489,3 +489,51 @@ scenario('ids go into the table from the upgrade on, also in a repetition', asyn
   ;(await take(1))[0].reply(['1-0', 1])
   assert.deepEqual(await added, { id: 'a', entryId: '1-0', duplicate: true })
 })
+
+scenario(
+  'jobs of many tenants share a batch, and get the entries of their backlogs',
+  async ({ client, take }) => {
+    const queue = client.queue('q', { rememberIdsMs: 5 })
+    const many = queue.addMany(['a', 'b-1', 'b-1'].map((tenant, data) => ({ data, tenant })))
+    const later = queue.addOne(3, { tenant: 'a', id: 'x', delayMs: 7 })
+    const [batch, single] = await take(2)
+    assert.match(batch.text, /^XADDMANY q 3 TENANTS \* .*data 0 @tenant a .*data 2 @tenant b-1$/)
+    assert.match(single.text, / JOB 5 TABLE DELAY 7 TENANTS \* .*data 3 id x @tenant a$/)
+    batch.reply([1, ['1-0', 0], 2, ['tenant:b-1:1-9', 0]])
+    single.reply([1, ['later:2-0', 0]])
+    assert.deepEqual(
+      (await many).map(({ entryId, tenant }) => `${tenant} ${entryId}`),
+      ['a 1-0', 'b-1 tenant:b-1:1-9', 'b-1 tenant:b-1:1-10'],
+    )
+    assert.deepEqual(await later, { id: 'x', entryId: 'later:2-0', tenant: 'a', duplicate: false })
+  },
+  { version: 16 },
+)
+
+scenario(
+  'fewer jobs are on their way if the replies repeat long names',
+  async ({ client, take }) => {
+    const queue = client.queue('q')
+    for (const n of numbers(2_048)) void outcomeOf(queue.add(n, { tenant: 'x'.repeat(64) }))
+    await take(2)
+  },
+  { version: 16 },
+)
+
+scenario('a mistake with a tenant or a filter sends nothing', async ({ client, take }) => {
+  const queue = client.queue('q')
+  const ofA = { id: 'x', entryId: '1-0', tenant: 'a' }
+  for (const [message, call] of [
+    [/tenant must be a string that is not empty/, () => queue.add(1, { tenant: '' })],
+    [/belongs to the tenant "a", not to "b"/, () => queue.remove(ofA, { tenant: 'b' })],
+    [/tenant is undefined/, () => queue.removeAll('waiting', { tenant: undefined })],
+    [/idPrefix must be a string/, () => queue.removeAll('waiting', { idPrefix: '' })],
+    [/options of a filter must be an object/, () => queue.removeAll('waiting')],
+    [/no option tennant; did you mean tenant/, () => queue.retryAll('dead', { tennant: 'a' })],
+    [/give it to configureTenant/, () => queue.configure({ tenants: { pausedForMs: 1 } })],
+    [/maxRunning; give it to configure/, async () => queue.work(() => {}, { maxRunning: 1 })],
+    [/tenants; give it to configure/, async () => queue.work(() => {}, { tenants: {} })],
+  ])
+    await assert.rejects(call, { name: 'UsageError', message })
+  await take(0)
+})

@@ -11,8 +11,9 @@ test('a test job is a job, with defaults or with what is given', () => {
   )
   assert.notEqual(testJob(1).id, job.id)
   const options = { queue: 'q', id: 'a', entryId: '5-1', delivery: 3, group: 'g', context: 7 }
-  const given = testJob(null, { ...options, fields: { tenant: 'é' } })
+  const given = testJob(null, { ...options, tenant: 't', fields: { tenant: 'é' } })
   for (const [name, value] of Object.entries(options)) assert.equal(given[name], value)
+  assert.deepEqual([job.tenant, given.tenant], [undefined, 't'])
   assert.deepEqual(given.fields, { tenant: 'é' })
 })
 

@@ -197,12 +197,12 @@ class Queue(Generic[Data]):
     async def retry_all(
         self, state: Literal["dead", "delayed"], *, group: str = GROUP, **filter: Unpack[JobFilter]
     ) -> int:
-        """Lets the dead or delayed jobs run now that fit `tenant`, `id_prefix` and `error_contains`. Returns how many."""
+        """Lets the dead or delayed jobs that fit the filter run now. It is that of `list`. Returns how many."""
         request = wire.JobServiceRetryMatchingRequest(filter=write_filter("retry_all", filter))
         return await self._change_all("RetryMatching", request, wire.JobServiceRetryMatchingResponse, state, group)
 
     async def remove_all(self, state: JobState, *, group: str = GROUP, **filter: Unpack[JobFilter]) -> int:
-        """Deletes the jobs with this state that fit `tenant`, `id_prefix` and `error_contains`. Returns how many."""
+        """Deletes the jobs with this state that fit the filter, which is that of `list`. Returns how many."""
         request = wire.JobServiceRemoveMatchingRequest(filter=write_filter("remove_all", filter))
         return await self._change_all("RemoveMatching", request, wire.JobServiceRemoveMatchingResponse, state, group)
 
