@@ -133,6 +133,9 @@ func (g *Group[T]) Tenants(ctx context.Context) iter.Seq2[TenantStatus, error] {
 			if err = g.queue.call(ctx, "ListTenants", request, &page); err != nil {
 				break
 			}
+			if page.Incomplete {
+				continue // a shard is still counting, and each call takes it further
+			}
 			for _, each := range page.Tenants {
 				status := TenantStatus{
 					Name: each.Name, Waiting: int(each.Waiting), Running: int(each.Running), Dead: int(each.Dead),

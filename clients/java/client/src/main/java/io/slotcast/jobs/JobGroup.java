@@ -85,10 +85,17 @@ public final class JobGroup<T> {
   public Stream<TenantStatus> tenants() {
     queue.jobs.requireVersion(Jobs.TENANTS_VERSION, "listing tenants");
     var request = JobServiceListTenantsRequest.newBuilder().setQueue(queue.name()).setGroup(name);
-    return paged("", JobServiceListTenantsResponse::getNextPageToken, token ->
-            queue.call(JobServiceGrpc.getListTenantsMethod(), request.setPageToken(token).build(), Safety.REPEATABLE))
+    return paged("", JobServiceListTenantsResponse::getNextPageToken, token -> counted(request.setPageToken(token)))
         .flatMap(page -> page.getTenantsList().stream())
         .map(TenantStatus::of);
+  }
+
+  /** A shard may still be counting, and each call takes it further. */
+  private JobServiceListTenantsResponse counted(JobServiceListTenantsRequest.Builder request) {
+    while (true) {
+      var page = queue.call(JobServiceGrpc.getListTenantsMethod(), request.build(), Safety.REPEATABLE);
+      if (!page.getIncomplete()) return page;
+    }
   }
 
   public long retryAll(JobState state, JobFilter filter) {

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -32,6 +33,8 @@ import slotcast.v1.JobOuterClass;
 import slotcast.v1.JobServiceGrpc;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceAddResponse;
+import slotcast.v1.JobServiceOuterClass.JobServiceListTenantsRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceListTenantsResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceRedriveResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceWaitRequest;
@@ -185,6 +188,12 @@ class JobQueueTest {
   }
 
   @Test
+  void aPageOfTenantsIsAskedForUntilItIsCounted() {
+    queue.jobs.cluster.learnVersion(Jobs.TENANTS_VERSION);
+    assertEquals(List.of(3L), queue.tenants().map(TenantStatus::dead).toList());
+  }
+
+  @Test
   void theNameOfATenantIsNoPartition() {
     assertEquals("", KnownJob.partitionOf("tenant:ann@2:5-0"));
     assertEquals("@3", KnownJob.partitionOf("tenant:ann@2:5-0@3"));
@@ -220,6 +229,16 @@ class JobQueueTest {
   }
 
   private final class Service implements JobServiceGrpc.AsyncService {
+    private final AtomicInteger counted = new AtomicInteger();
+
+    @Override
+    public void listTenants(
+        JobServiceListTenantsRequest request, StreamObserver<JobServiceListTenantsResponse> caller) {
+      var response = JobServiceListTenantsResponse.newBuilder().setIncomplete(counted.incrementAndGet() < 3);
+      response.addTenantsBuilder().setDead(counted.get());
+      FakeNode.answer(caller, response.build());
+    }
+
     @Override
     public void addBatch(JobServiceAddRequest request, StreamObserver<JobServiceAddResponse> caller) {
       adds.add(request);
