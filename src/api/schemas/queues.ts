@@ -35,13 +35,17 @@ export const Finding = z
       'hot-partition',
       'missing-partitions',
       'no-list',
+      'no-queue',
+      'held-limit',
     ]),
     text: z.string().describe('What is wrong.'),
     advice: z.string().describe('What to do.'),
     consumer: Bytes.nullable(),
     entryId: z.string().nullable(),
     count: Count.describe('The number of affected entries.'),
-    partitions: Count.optional().describe('With `no-list`: their number.'),
+    partitions: Count.optional().describe(
+      'With `no-list`, or `no-queue` of a partition: their number.',
+    ),
   })
   .meta({ id: 'Finding' })
 export type Finding = z.infer<typeof Finding>

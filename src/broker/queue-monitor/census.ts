@@ -6,6 +6,7 @@ import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { ValueByType } from '../../machine/keys/value-types.ts'
 import { queueOfTable } from '../../machine/stream/jobs/table/table-key.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+import { backlogNameOf } from '../../machine/stream/tenants/names.ts'
 import { ALL_KEYS } from './key-visibility.ts'
 import { isCounted, listedCount, type Member, memberOf } from './partition-keys.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
@@ -20,13 +21,14 @@ function isTable({ key, value }: KeyRecord): boolean {
   return value instanceof Stream && (value.jobIndex !== null || queueOfTable(key) !== null)
 }
 
-/** Whether it is a stream or a list that no move hides, and no table of ids. */
+/** Whether it is a stream or a list that no move hides, and neither a table of ids nor a tenant's backlog. */
 export function isQueue(keyspace: Keyspace, record: KeyRecord): record is QueueRecord {
   const { type } = record.value
   return (
     (type === 'stream' || type === 'list') &&
     !keyspace.states.hides(record.slot) &&
-    !isTable(record)
+    !isTable(record) &&
+    (type === 'list' || backlogNameOf(record.key) === null)
   )
 }
 

@@ -15,6 +15,7 @@ import { wholeGroups } from './whole-group.ts'
 import { findingOf } from './wording.ts'
 import {
   findAtWorkers,
+  findLostBacklogs,
   findUnworked,
   noWorker,
   UNWORKED_KIND,
@@ -62,6 +63,7 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
   const offer = (finding: Finding): boolean => top.offer({ ...caseOf(finding), finding }, slicer)
   const unworked = new Shares(UNWORKED_KIND, partContext)
   const groups = { stuck: 0, warnings: yield* findUnworked(partContext, offer, unworked) }
+  groups.warnings += yield* findLostBacklogs(partContext, offer)
   yield* findAtWorkers(partContext, offer)
   for (const tracker of trackers)
     for (const { key, withProblems, partition } of tracker.withProblems.values()) {

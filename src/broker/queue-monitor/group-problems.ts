@@ -1,5 +1,6 @@
 // The rules that say what is wrong with a group (docs/stuck-groups.md). wording.ts puts their results into words.
 
+import { limits } from '../../base/limits.ts'
 import type { Partition } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { opensAt, readyCountOf } from '../../machine/stream/delivery/allowance.ts'
@@ -7,6 +8,7 @@ import type { Group } from '../../machine/stream/groups/group.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
 import { CAUSES, type Cause } from './reports.ts'
 import { type GroupSurvey, lastSeen, NEVER } from './survey.ts'
+import type { TenantSurvey } from './tenant-survey.ts'
 
 /** Steps of the history in a row in which the lag must have risen. */
 export const GROWTH_STEPS = 3
@@ -14,7 +16,13 @@ export const GROWTH_STEPS = 3
 /** The others are in worker-problems.ts, whole-group.ts and unlisted-partitions.ts. */
 export type GroupCause = Exclude<
   Cause,
-  'no-list' | 'hung-handler' | 'last-attempt' | 'no-worker' | 'hot-partition' | 'missing-partitions'
+  | 'no-list'
+  | 'no-queue'
+  | 'hung-handler'
+  | 'last-attempt'
+  | 'no-worker'
+  | 'hot-partition'
+  | 'missing-partitions'
 >
 
 export type GroupProblem = {
@@ -47,10 +55,14 @@ export type GroupObservation = {
   readonly group: Group
   readonly partition: Partition | null
   readonly survey: GroupSurvey
+  /** Null: its queue has no tenants. */
+  readonly tenants: TenantSurvey | null
   readonly lag: number
+  readonly openLag: number
+  readonly openUnread: number
   readonly dead: number
-  /** Since when the next new entry waits; Infinity: there is none. */
-  readonly unreadSince: Ms
+  /** Since when the next new entry waits for a consumer; Infinity: there is none. */
+  readonly waitingSince: Ms
   /** Since when `survey.released` is known to be first in line. */
   readonly releasedSince: Ms
   /** Steps in a row in which the lag has risen. */
@@ -84,11 +96,11 @@ export class GroupVerdict {
     this.#now = now
     this.#stuckAfter = stuckAfter
     this.#readers = readers
-    const { group, survey, lag, dead, rises, unreadSince } = observation
+    const { group, survey, tenants, lag, dead, rises, waitingSince } = observation
     const { management } = group
     const opens = management === null ? NEVER : opensAt(group, management, now)
-    this.holdsUntil = Math.min(survey.overdueAt, opens)
-    this.isBehind = this.#isOld(unreadSince)
+    this.holdsUntil = Math.min(survey.overdueAt, opens, tenants?.opensAt ?? NEVER)
+    this.isBehind = this.#isOld(waitingSince)
     const isPaused = management !== null && management.pausedUntil > now
     // Leases do not end during a pause.
     if (!isPaused || management.settings.lease === 0) this.#owners()
@@ -98,9 +110,11 @@ export class GroupVerdict {
       this.#givenBack()
       // The lag of a stuck group is an effect, and more consumers would not help.
       if (rises >= GROWTH_STEPS && this.isBehind && !this.problems.some(isStuck))
-        this.#add('growing-lag', lag, { since: unreadSince })
+        this.#add('growing-lag', lag, { since: waitingSince })
     }
     this.#longJobs()
+    if (group.turns !== null && group.passedCount >= limits.heldEntriesMax)
+      this.#add('held-limit', group.passedCount)
     if (dead > 0) this.#add('dead-letters', dead)
     this.problems.sort((a, b) => a.rank - b.rank || b.count - a.count)
   }
@@ -139,24 +153,27 @@ export class GroupVerdict {
   }
 
   #longJobs(): void {
-    const { group, survey, lag } = this.#observation
+    const { group, survey, openLag } = this.#observation
     if (survey.longJobs === null) return
     const { count, longest, dueAt } = survey.longJobs
     this.holdsUntil = Math.min(this.holdsUntil, dueAt)
     // With nothing to compare it to, a job is suspect only if others wait.
-    if (longest !== null && (group.slowJobMs >= 0 || lag > 0)) this.#add('long-job', count, longest)
+    if (longest !== null && (group.slowJobMs >= 0 || openLag > 0))
+      this.#add('long-job', count, longest)
   }
 
   /** @returns whether entries wait and nobody reads */
   #noConsumer(): boolean {
-    const { group, survey, lag, unreadSince } = this.#observation
+    const { group, survey, tenants, openLag, openUnread, waitingSince } = this.#observation
     const { management } = group
-    const count = Math.max(0, lag - group.passedCount) + readyCountOf(group, this.#now)
+    const count = openUnread + readyCountOf(group, this.#now)
     if (count === 0 || hasLeases(group)) return false
     const inLanes = (management?.lanes?.readyCount ?? 0) > 0 ? 0 : NEVER
-    const since = Math.min(unreadSince, survey.released?.retryAt ?? NEVER, inLanes)
+    const since = Math.min(waitingSince, survey.released?.retryAt ?? NEVER, inLanes)
     if (!this.#isOld(since) || !this.#isOld(survey.seenAt) || this.#isBlocked(null)) return false
-    this.#add('no-consumer', count, { seenAt: survey.seenAt })
+    this.#add('no-consumer', Math.max(count, tenants === null ? 0 : openLag), {
+      seenAt: survey.seenAt,
+    })
     if (this.#observation.partition !== null) this.unattended = this.problems.pop() ?? null
     return true
   }

@@ -77,7 +77,7 @@ export const GROUP_KIND: ShareKind<GroupShare> = {
 
 function shareOf(row: TrackedGroup, member: Located, { now, context }: PartContext): GroupShare {
   const { queue, index, count, key, tracker } = member
-  const { lag, lagChanges, group, unattended, unreadSince } = row
+  const { lag, openLag, lagChanges, group, unattended, waitingSince } = row
   const summary = summaryOf(row, now)
   const isBehind = summary.state === 'behind'
   const problems: Omit<GroupProblem, 'rank'>[] = row.problems.filter(
@@ -85,7 +85,7 @@ function shareOf(row: TrackedGroup, member: Located, { now, context }: PartConte
   )
   if (unattended !== null) problems.push(unattended)
   if (isBehind)
-    problems.push({ cause: 'growing-lag', count: lag, since: Math.min(now, unreadSince) })
+    problems.push({ cause: 'growing-lag', count: lag, since: Math.min(now, waitingSince) })
   const flow = tracker.changes.writesByKey.get(key)
   const rate = flow?.rate(now) ?? 0
   return {
@@ -99,7 +99,7 @@ function shareOf(row: TrackedGroup, member: Located, { now, context }: PartConte
     isAttended: row.isAttended(now, context.settings.stuckAfter),
     slowJobMs: group.slowJobMs,
     // Jobs that wait for an earlier one with their key do not make a group behind.
-    lag: { index, sum: lag, peak: isBehind ? lag : Math.min(lag, group.passedCount) },
+    lag: { index, sum: openLag, peak: isBehind ? openLag : Math.min(openLag, group.passedCount) },
     writes: { index, sum: rate, peak: Math.min(rate, flow?.stepRate ?? 0) },
   }
 }

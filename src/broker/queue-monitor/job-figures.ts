@@ -69,7 +69,7 @@ export function jobFiguresOf(key: string, tracker: ShardTracker, now: Ms): JobFi
   const tracked = tracker.streams.get(key)
   const row = tracked?.find(WORKERS)
   // The tracker's lag needs no block from the disk.
-  const { waiting, running, delayed, dead } = countsOf(queue, row?.lag ?? 0)
+  const { waiting, running, delayed, dead } = countsOf(queue, row?.streamLag ?? 0)
   return {
     ...{ waiting, running, delayed, dead },
     furtherDead: sumOf(tracked?.groups ?? [], each => (each === row ? 0 : each.dead)),

@@ -8,7 +8,9 @@ import { partitionOfKey } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import type { JobIds } from '../../machine/queue-monitor/job-ids.ts'
 import { figuresOf, type GroupFigures, roughNextId } from '../../machine/stream/delivery/figures.ts'
+import { activeTenantsOf } from '../../machine/stream/tenants/configuring.ts'
 import type { BrokerContext } from '../broker-context.ts'
+import { type BacklogFigures, backlogsOf } from './backlog-figures.ts'
 import { type QueueValue, queueAt } from './census.ts'
 import { ALL_KEYS } from './key-visibility.ts'
 import { byActivity, notableGroups, type RankedKey } from './notable.ts'
@@ -18,6 +20,7 @@ import { memberOf } from './partition-keys.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import type { Sliced } from './slices.ts'
 import { sumGroups } from './sums.ts'
+import { NEVER } from './survey.ts'
 import { Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 
@@ -49,11 +52,18 @@ type GroupSample = {
   readonly figures: GroupFigures | null
 }
 
+type QueueSample = {
+  readonly labels: Labels
+  readonly value: QueueValue
+  /** Null: it is no queue with tenants. */
+  readonly backlogs: BacklogFigures | null
+}
+
 type Scrape = {
   readonly omitted: number
   readonly stuck: number
   readonly groups: readonly GroupSample[]
-  readonly queues: readonly { readonly labels: Labels; readonly value: QueueValue }[]
+  readonly queues: readonly QueueSample[]
   readonly ids: readonly { readonly labels: Labels; readonly ids: JobIds }[]
 }
 
@@ -106,11 +116,21 @@ const OF_GROUPS: readonly Family<GroupSample>[] = [
   [
     'oldest_seconds',
     'Age of the oldest entry that a managed group has not settled.',
-    ({ figures }) => (figures === null ? undefined : Math.max(0, figures.oldest) / SECOND_MS),
+    ({ figures, row, now }) =>
+      figures === null
+        ? undefined
+        : Math.max(0, figures.oldest, now - (row.tenants?.oldestAt ?? NEVER)) / SECOND_MS,
+  ],
+  ['tenants', 'Tenants that have waiting or running jobs.', ({ row }) => row.tenants?.count],
+  ['tenants_paused', 'Paused tenants that have such jobs.', ({ row }) => row.tenants?.paused],
+  [
+    'limited',
+    'The part of the lag whose tenants are paused, or at their rate or concurrency.',
+    ({ row }) => (row.tenants === null ? undefined : row.lag - row.openLag),
   ],
 ]
 
-const OF_QUEUES: readonly Family<Scrape['queues'][number]>[] = [
+const OF_QUEUES: readonly Family<QueueSample>[] = [
   [
     'stream_length',
     'Entries of a stream.',
@@ -126,6 +146,8 @@ const OF_QUEUES: readonly Family<Scrape['queues'][number]>[] = [
     'Elements of a list.',
     ({ value }) => (value.type === 'list' ? value.length : undefined),
   ],
+  ['queue_backlogs', 'Tenants of a queue that have a backlog.', ({ backlogs }) => backlogs?.count],
+  ['queue_backlog_jobs', 'Jobs in the backlogs of a queue.', ({ backlogs }) => backlogs?.jobs],
 ]
 
 const OF_IDS: readonly Family<Scrape['ids'][number]>[] = [
@@ -222,9 +244,13 @@ class Scraper {
         const [database, key] = [databaseOf(qualified), bareKey(qualified)]
         const tracker = trackerOf(database, key)
         const value = tracker === undefined ? null : queueAt(tracker.keyspace, key)
-        return value === null
-          ? []
-          : { labels: { ...keyLabels(key, value), ...databaseLabel(database) }, value }
+        if (tracker === undefined || value === null) return []
+        const hasTenants = value.type === 'stream' && activeTenantsOf(value) !== null
+        return {
+          labels: { ...keyLabels(key, value), ...databaseLabel(database) },
+          value,
+          backlogs: hasTenants ? backlogsOf(tracker.keyspace, key) : null,
+        }
       }),
     }
   }

@@ -8,6 +8,7 @@ import { largest, sumOf } from './report.ts'
 import { type GroupSummary, QUEUE, type Queue } from './reports.ts'
 import { FLAG, listOf, recordOf, rounded, type ShapeValue, WHOLE } from './shape.ts'
 import { addUp, type ShareKind } from './shares.ts'
+import { NEVER } from './survey.ts'
 
 const QUEUE_SHARE = recordOf({
   /** Its figures of groups mean nothing. */
@@ -55,7 +56,9 @@ export function shareOfMember(
 
 function addRows(a: Queue, b: Queue): Queue {
   const ids = [a.firstId, a.lastId, b.firstId, b.lastId].filter(id => id !== null).sort(byEntry)
-  const { firstId, oldestAt } = ids[0] === a.firstId ? a : b
+  const { firstId } = ids[0] === a.firstId ? a : b
+  // The oldest job may be in a backlog.
+  const { oldestAt } = (a.oldestAt ?? NEVER) <= (b.oldestAt ?? NEVER) ? a : b
   return {
     ...{ ...a, firstId, oldestAt },
     ...(b.unlisted && { unlisted: true }),

@@ -10,6 +10,7 @@ import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { inspectRecord } from '../../machine/stream/jobs/records.ts'
 import { JobTable } from '../../machine/stream/jobs/table/job-table.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
+import { backlogsCost, backlogsOf } from './backlog-figures.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
 import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
 import { IDS_UNITS, jobFiguresOf, jobQueueOf, NO_JOBS, withIds } from './job-figures.ts'
@@ -34,6 +35,7 @@ import { rounded, type ShapeValue, withOptional } from './shape.ts'
 import type { ShardTracker } from './shard-tracker.ts'
 import { SHARE_UNITS, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
+import { NEVER } from './survey.ts'
 import { byName, Top } from './top.ts'
 import { timeOfId } from './tracked-group.ts'
 import { holderOfName } from './unlisted-partitions.ts'
@@ -124,15 +126,17 @@ const VALUES: Readonly<
   name: () => 0,
   length: ({ value }) => value.length,
   rate: ({ key }, { changes }, now) => rounded(changes.writeRate(key, now) ?? 0),
-  bytes: ({ key, value }) => usedBytesOf(key, value),
+  bytes: ({ key, value }, { keyspace }) =>
+    usedBytesOf(key, value) + backlogsOf(keyspace, key).bytes,
   lag: (record, tracker) => Math.min(lagOf(record, tracker), Number.MAX_SAFE_INTEGER),
 }
 
-/** The work of measuring a value and its groups. */
+/** The work of measuring a value, its backlogs and its groups. */
 function measureCost({ key, value }: QueueRecord, tracker: ShardTracker): number {
-  if (value.type !== 'stream' || value.groups.size === 0) return ROW_UNITS
+  const own = ROW_UNITS + backlogsCost(tracker.keyspace, key)
+  if (value.type !== 'stream' || value.groups.size === 0) return own
   const groups = tracker.streams.get(key)?.groups ?? []
-  return ROW_UNITS + sumOf(groups, ({ group }) => ROW_UNITS + group.consumerCount)
+  return own + sumOf(groups, ({ group }) => ROW_UNITS + group.consumerCount)
 }
 
 function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Queue {
@@ -144,6 +148,8 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
     (most, row) => Math.max(most, GROUP_STATES.indexOf(row.state(now))),
     -1,
   )
+  const backlogs = backlogsOf(tracker.keyspace, key)
+  const firstAt = stream && timeOfId(stream.firstId())
   // The value that has placed the key must not change, or the next page would begin elsewhere.
   const figure = (of: StreamSort): number =>
     of === sort ? candidate.value : VALUES[of](record, tracker, now)
@@ -151,9 +157,9 @@ function rowOf(candidate: Candidate, sort: Sort, { now, node }: PartContext): Qu
     ...{ key, node, type: value.type, shard: tracker.id },
     length: figure('length'),
     bytes: figure('bytes'),
-    diskBytes: stream?.storedBytes ?? 0,
+    diskBytes: (stream?.storedBytes ?? 0) + backlogs.diskBytes,
     writeRate: tracker.changes.writeRate(key, now) === null ? null : figure('rate'),
-    oldestAt: stream && timeOfId(stream.firstId()),
+    oldestAt: backlogs.oldestAt < (firstAt ?? NEVER) ? backlogs.oldestAt : firstAt,
     firstId: stream && formatId(stream.firstId()),
     lastId: stream && formatId(stream.topId()),
     groupCount: groups.length,

@@ -33,7 +33,9 @@ export const CAUSES = [
   'last-attempt',
   'missing-partitions',
   'long-job',
+  'no-queue',
   'no-worker',
+  'held-limit',
   'hot-partition',
   'growing-lag',
   'dead-letters',
@@ -58,7 +60,7 @@ const PLAIN_FINDING = recordOf({
   entryId: orNull(TEXT),
   count: WHOLE,
 })
-/** `partitions` comes only with `no-list`. */
+/** `partitions` comes only with `no-list`, and with `no-queue` of a partition. */
 const FINDING = withOptional(PLAIN_FINDING, { partitions: WHOLE })
 export type Finding = ShapeValue<typeof FINDING>
 

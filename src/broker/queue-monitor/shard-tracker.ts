@@ -76,6 +76,7 @@ export class ShardTracker implements KeyCounter {
   }
 
   count(record: KeyRecord, change: 1 | -1): void {
+    if (record.value.type === 'stream') this.changes.changeBacklog(record.key)
     if (!isQueue(this.keyspace, record)) return
     const { key, value } = record
     this.census.count(record, change)

@@ -17,6 +17,7 @@ import {
 } from './group-problems.ts'
 import type { GroupState } from './reports.ts'
 import { GroupSurvey, NEVER } from './survey.ts'
+import type { TenantSurvey } from './tenant-survey.ts'
 
 /** IDs outside of the years 2001 to 2286 are a client's own numbers. */
 const TIME_MIN: Ms = 1e12
@@ -38,7 +39,10 @@ export class TrackedGroup implements GroupObservation {
   readonly name: string
   readonly group: Group
   readonly partition: Partition | null
+  /** The entries that it has yet to receive, with and without the jobs in backlogs. */
   lag = 0
+  streamLag = 0
+  tenants: TenantSurvey | null = null
   pending = 0
   /** The key of the group's dead-letter stream, if that must be tracked. */
   deadKey: string | null = null
@@ -81,6 +85,24 @@ export class TrackedGroup implements GroupObservation {
     return this.lag > 0 || this.pending > 0 || this.rate(now) > 0 ? 'flowing' : 'idle'
   }
 
+  /** The part of the lag that more workers could take, because no limit of a tenant holds it back. */
+  get openLag(): number {
+    return Math.max(0, this.lag - (this.tenants?.limitedJobs ?? 0))
+  }
+
+  /** The entries that the group has not come to, without those of limited tenants. */
+  get openUnread(): number {
+    const unread = Math.max(0, this.streamLag - this.group.passedCount)
+    return this.tenants?.openAmong(unread) ?? unread
+  }
+
+  get waitingSince(): Ms {
+    return Math.min(
+      this.openUnread > 0 ? this.unreadSince : NEVER,
+      this.tenants?.openSince ?? NEVER,
+    )
+  }
+
   /** Deliveries per second. */
   rate(now: Ms): number {
     return this.group.deliveries?.rate(now) ?? 0
@@ -89,7 +111,8 @@ export class TrackedGroup implements GroupObservation {
   /** An entry waits since the time in its ID, or since a refresh first found it next in line. */
   noteLag(stream: Stream, lag: number, now: Ms): void {
     const { lastId, passedCount, pending } = this.group
-    this.lag = lag
+    this.streamLag = lag
+    this.lag = lag + (this.tenants?.backlogJobs ?? 0)
     this.pending = pending.size
     if (lag <= passedCount || !equalIds(lastId, this.#lastId)) this.unreadSince = NEVER
     this.#lastId = lastId

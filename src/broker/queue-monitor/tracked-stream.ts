@@ -11,12 +11,14 @@ import { type Lag, lagCounter } from '../../machine/stream/delivery/figures.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
+import { activeTenantsOf } from '../../machine/stream/tenants/configuring.ts'
 import { bystandersOf } from './bystanders.ts'
 import { GroupVerdict } from './group-problems.ts'
 import { LongJobs } from './long-jobs.ts'
 import { type Member, memberOf } from './partition-keys.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
 import { type GroupSurvey, NEVER, surveyOf } from './survey.ts'
+import { surveyTenants } from './tenant-survey.ts'
 import { TrackedGroup } from './tracked-group.ts'
 
 /** A group with more pending entries and consumers is not surveyed at every refresh. */
@@ -89,8 +91,10 @@ export class TrackedStream {
   }
 
   *refresh(context: RefreshContext): Sliced {
-    const { slicer, now, stuckAfter } = context
-    const rows = this.#rows(context.keyspace.number)
+    const { keyspace, slicer, now, stuckAfter } = context
+    const rows = this.#rows(keyspace.number)
+    const tenants = activeTenantsOf(this.stream)
+    const hasTenants = tenants !== null || keyspace.table.backlogs.of(this.key).size > 0
     let readers: Map<string, Set<string>> | null = null
     let lagOf: Lag | null = null
     let lagSlice = 0
@@ -100,6 +104,7 @@ export class TrackedStream {
       const allowedAt = surveyAt(row, now)
       if (allowedAt > now) dueAt = Math.min(dueAt, allowedAt)
       else row.noteSurvey(yield* this.#survey(row, context), now)
+      row.tenants = hasTenants ? yield* surveyTenants(this, group, tenants, context) : null
       // A counter holds only until the stream changes, which it may between two slices.
       if (lagOf === null || lagSlice !== slicer.slice) {
         lagOf = lagCounter(this.stream)
@@ -110,7 +115,7 @@ export class TrackedStream {
       // The block that tells it is being loaded for the next look.
       if (lag === null) dueAt = Math.min(dueAt, now)
       // As in Redis, a wrong count of the entries read can make the lag negative.
-      this.#count(row, Math.max(0, Number(lag ?? row.lag)), context)
+      this.#count(row, Math.max(0, Number(lag ?? row.streamLag)), context)
       let verdict = new GroupVerdict(row, now, stuckAfter)
       if (verdict.needsReaders) {
         readers ??= yield* readersOn(this.key, context)

@@ -6,6 +6,7 @@
 import { isDeadAt } from '../../machine/keys/key-record.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { partitionCountOf } from '../../machine/stream/jobs/partition-list.ts'
+import { backlogsCost, backlogsOf } from './backlog-figures.ts'
 import { queueAt } from './census.ts'
 import { eachMember, type Located } from './members.ts'
 import type { PartContext } from './report.ts'
@@ -21,7 +22,7 @@ const LOOK_UNITS = 20
 const LIST_SHARE = recordOf({
   key: NAME,
   count: WHOLE,
-  /** The entries of its partitions and of their delayed jobs. */
+  /** The entries of its partitions, their backlogs and their delayed jobs. */
   entries: WHOLE,
   isListed: FLAG,
   /** What has the name in place of the list; null: the share lacks the first partition, or is listed. */
@@ -51,7 +52,7 @@ function lookUp({ keyspace }: ShardTracker, name: string, now: number): number |
 }
 
 /** A restore or an import brings the lists last. */
-function isLoading({ context }: PartContext): boolean {
+export function isLoading({ context }: PartContext): boolean {
   return context.ports.directory.map().load?.state === 'open'
 }
 
@@ -80,8 +81,9 @@ export function* listSharesOf(partContext: PartContext): Sliced<Part> {
     if (stream === null || (rest !== '' && (rest !== ':later' || stream.length === 0))) return
     const holder = holderOfName(member, partContext)
     const isListed = holder === null && index === 0 && rest === ''
-    shares.add({ key: queue, count, entries: stream.length, isListed, holder })
-    if (slicer.spend(LOOK_UNITS)) yield
+    const entries = stream.length + backlogsOf(tracker.keyspace, member.key).jobs
+    shares.add({ key: queue, count, entries, isListed, holder })
+    if (slicer.spend(LOOK_UNITS + backlogsCost(tracker.keyspace, member.key))) yield
   })
   return { listShares: shares.all() }
 }

@@ -18,7 +18,7 @@ const HOT_RATE_MIN = 50
 /** The findings that the whole group bears out. @param isDeserted no partition has a live consumer */
 function confirmed(share: GroupShare, isDeserted: boolean): Finding[] {
   const { summary, suspicions, paused, count, seen } = share
-  const { key, group, lag, consumers, state } = summary
+  const { key, group, consumers, state } = summary
   const isHeld =
     state === 'stuck' ||
     paused > 0 ||
@@ -31,7 +31,10 @@ function confirmed(share: GroupShare, isDeserted: boolean): Finding[] {
   }
   return suspicions.filter(holds).map(facts => {
     const isOfLag = facts.cause === 'no-consumer' || facts.cause === 'growing-lag'
-    const whole = { count: Math.max(facts.count, isOfLag ? lag : 0), hasConsumers: consumers > 0 }
+    const whole = {
+      count: Math.max(facts.count, isOfLag ? share.lag.sum : 0),
+      hasConsumers: consumers > 0,
+    }
     const finding = findingFrom(key, group, { ...facts, ...whole })
     if (facts.cause !== 'paused' || paused === seen) return finding
     return { ...finding, text: `${finding.text} (in ${paused} of ${count} partitions)` }

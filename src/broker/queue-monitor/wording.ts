@@ -107,6 +107,10 @@ const WORDS: Readonly<Record<GroupCause, (of: Case) => readonly [text: string, a
     `The lag keeps growing: ${waiting(count)}, the oldest for ${waited}`,
     'Entries arrive faster than they are read. Add consumers, or raise the limits of the group if it has any.',
   ],
+  'held-limit': ({ count }) => [
+    `The group holds back ${counted(count, 'job', 'jobs')}, which is its limit, so it gets further ones in the order of the stream, whatever their tenant`,
+    'Add workers for this group, resume its paused tenants, or remove jobs. Jobs without a tenant and redriven ones never go to a backlog, so they all count.',
+  ],
   'dead-letters': ({ count }) => [
     `${counted(count, 'entry has', 'entries have')} failed and ${count === 1 ? 'is a dead letter' : 'are dead letters'}`,
     count === 1
@@ -171,7 +175,7 @@ export function hotWords(of: 'lag' | 'writes', index: number, own: number, all: 
         : `it gets ${counted(Math.round(own), 'job', 'jobs')} a second, ${share} of the queue's`
     }`,
     advice:
-      'Look at its jobs for a frequent or slow order key, and use finer keys. Jobs with one key share a partition and run one at a time, so more workers or nodes do not help them.',
+      'Look at its jobs for a frequent or slow order key, and use finer keys. Jobs with one key share a partition and run one at a time, so more workers or nodes do not help them. The jobs of one tenant share a partition too.',
   }
 }
 
@@ -212,6 +216,15 @@ export function noWorkerWords(count: number, waited: Ms): Words {
   return {
     text: `The queue has no worker: ${counted(count, 'job is', 'jobs are')} waiting, the oldest for ${spellAge(waited)}`,
     advice: 'Start a worker, and check that it uses the same name for the queue.',
+  }
+}
+
+/** @param partition its number; undefined: the queue has none */
+export function noQueueWords(backlogs: number, jobs: number, partition: number | undefined): Words {
+  return {
+    text: `${partition === undefined ? 'The queue' : `Partition ${partition}`} is gone, but its tenants still have ${counted(jobs, 'job', 'jobs')} in ${counted(backlogs, 'backlog', 'backlogs')}`,
+    advice:
+      'Create the queue again by `ctl configure-queue`, and the jobs will run. If you do not need them, run `ctl delete-queue` after that.',
   }
 }
 

@@ -1,11 +1,12 @@
-// The problems that no survey of a group shows: a queue that has no group, a handler that ignores its cancellation, and
-// a last attempt that waits for a worker's other jobs.
+// The problems that no survey of a group shows: a queue that has no group, backlogs that have no queue, a handler that
+// ignores its cancellation, and a last attempt that waits for a worker's other jobs.
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { partitionOfKey } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { latin1Of } from '../../machine/stream/jobs/queue-settings.ts'
+import { backlogsCost, backlogsOf, isGone } from './backlog-figures.ts'
 import { isFolded } from './partition-keys.ts'
 import type { WorkerJob } from './queues.ts'
 import type { PartContext } from './report.ts'
@@ -13,7 +14,8 @@ import type { Cause, Finding } from './reports.ts'
 import { listOf, NAME, recordOf, type ShapeValue, WHOLE } from './shape.ts'
 import type { ShareKind, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
-import { lastAttemptWords, noWorkerWords, overrunWords } from './wording.ts'
+import { isLoading } from './unlisted-partitions.ts'
+import { lastAttemptWords, noQueueWords, noWorkerWords, overrunWords } from './wording.ts'
 
 /** Jobs that one report looks at for each problem of workers. */
 const JOBS_MAX = 10_000
@@ -54,12 +56,13 @@ export function* findUnworked(
 ): Sliced<number> {
   const { trackers, visibility, slicer, now, context } = partContext
   let found = 0
-  for (const { unworked } of trackers)
+  for (const { unworked, keyspace } of trackers)
     for (const key of [...unworked.keys]) {
-      if (slicer.spend(CASE_UNITS + visibility.cost(key))) yield
+      if (slicer.spend(CASE_UNITS + visibility.cost(key) + backlogsCost(keyspace, key))) yield
       const waiting = unworked.waitingAt(key, now, context.settings.stuckAfter)
       if (waiting === null || !visibility.sees(key)) continue
-      const jobs = { key, count: waiting.count, waitedMs: now - waiting.since }
+      const count = waiting.count + backlogsOf(keyspace, key).jobs
+      const jobs = { key, count, waitedMs: now - waiting.since }
       const partition = partitionOfKey(key)
       if (partition?.rest === '' && isFolded(partition, visibility)) {
         shares.add({ ...jobs, key: partition.queue })
@@ -67,6 +70,32 @@ export function* findUnworked(
       }
       found += 1
       if (offer(noWorker(jobs))) yield
+    }
+  return found
+}
+
+/** Offers a finding for each queue or partition whose stream was deleted without its backlogs. @returns their number */
+export function* findLostBacklogs(partContext: PartContext, offer: Offer): Sliced<number> {
+  const { trackers, visibility, slicer } = partContext
+  let found = 0
+  for (const { keyspace } of isLoading(partContext) ? [] : trackers)
+    for (const key of keyspace.table.backlogs.queues()) {
+      if (slicer.spend(CASE_UNITS + visibility.cost(key))) yield
+      if (!visibility.sees(key) || !isGone(keyspace, key)) continue
+      const { count, jobs } = backlogsOf(keyspace, key)
+      if (jobs === 0) continue
+      const member = partitionOfKey(key)
+      const partition = member?.rest === '' && isFolded(member, visibility) ? member : null
+      const finding: Finding = {
+        ...{ key: partition?.queue ?? key, group: WORKERS, consumer: null, entryId: null },
+        ...noQueueWords(count, jobs, partition?.index),
+        ...(partition && { partitions: partition.count }),
+        count: jobs,
+        severity: 'warning',
+        cause: 'no-queue',
+      }
+      found += 1
+      if (offer(finding) || slicer.spend(backlogsCost(keyspace, key))) yield
     }
   return found
 }

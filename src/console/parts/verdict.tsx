@@ -46,7 +46,7 @@ export function byGroup(findings: readonly Finding[]): Finding[][] {
 
 /** Whether only the findings of the cluster have it, and not those of its group, which may not exist. */
 export function isOfWorkers({ cause }: Finding): boolean {
-  return ['no-list', 'no-worker', 'hung-handler', 'last-attempt'].includes(cause)
+  return ['no-list', 'no-queue', 'no-worker', 'hung-handler', 'last-attempt'].includes(cause)
 }
 
 /** A row for each group, with its worst findings and a link to it. */

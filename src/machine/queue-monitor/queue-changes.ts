@@ -9,6 +9,7 @@ import type { KeyRecord } from '../keys/key-record.ts'
 import type { AnyValue } from '../keys/value-types.ts'
 import type { Group } from '../stream/groups/group.ts'
 import type { Stream } from '../stream/stream.ts'
+import { backlogNameOf } from '../stream/tenants/names.ts'
 import { Periods, RateMeter } from './rate-meter.ts'
 
 /** Keys with a rate of their own. Each takes about 150 bytes while it is written to. */
@@ -59,6 +60,13 @@ export class QueueChanges {
     if (stream.notedIn === this.#round) return
     stream.notedIn = this.#round
     if (stream.groups.size > 0) this.change(key)
+    this.changeBacklog(key)
+  }
+
+  /** If `key` is that of a backlog, the groups of its queue need a look. */
+  changeBacklog(key: string): void {
+    const name = backlogNameOf(key)
+    if (name !== null) this.change(name.queue)
   }
 
   /** The groups at `key` need a look. */

@@ -109,7 +109,8 @@ export interface Finding {
   severity: string;
   /**
    * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`, `last-attempt`,
-   * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters`, `paused` and `no-list`.
+   * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters`, `paused`, `no-list`,
+   * `no-queue` and `held-limit`.
    */
   cause: string;
   /** What is wrong. */
@@ -124,7 +125,7 @@ export interface Finding {
   entryId: string;
   /** The number of entries concerned. */
   count: bigint;
-  /** With `no-list`: the number of partitions. */
+  /** With `no-list`, or `no-queue` of a partition: the number of partitions. */
   partitions: number;
 }
 

@@ -50,16 +50,22 @@ export function targetOf(
     : stepOn(state, key, stream, at, budget)
 }
 
-/** Appends to a stream that `targetOf` has just returned. The caller calls `trimAndReschedule` afterwards. */
+/**
+ * Appends to a stream that `targetOf` has just returned. The caller calls `trimAndReschedule` afterwards.
+ *
+ * @param metered the stream in whose rate of writes the entry counts; null: it has been counted before
+ */
 export function append(
-  { state, key, stream, at, budget }: DeliveryStep,
+  step: DeliveryStep,
   fields: EntryFields,
+  metered: DeliveryStep | null = step,
 ): StreamId {
+  const { state, key, stream, at, budget } = step
   const id = idAt(stream.lastId, at.now) as StreamId
   noteOrigin(stream, id, at)
   if (stream.append(id, asArgv(fields), 0, state.shared.blockEntries))
     state.table.longStreams.note(key, stream)
-  state.queues?.wrote(key, stream, 1, at)
+  if (metered !== null) state.queues?.wrote(metered.key, metered.stream, 1, at)
   budget.spendOn(fields.bounds)
   state.touch(key)
   state.notify(EVENT.STREAM, 'xadd', key)

@@ -21,6 +21,11 @@ export class BacklogKeys {
     if (keys?.delete(name?.tenant ?? '') && keys.size === 0) this.#byQueue.delete(name?.queue ?? '')
   }
 
+  /** The queues that have backlogs, in an order that differs between replicas. */
+  queues(): string[] {
+    return [...this.#byQueue.keys()]
+  }
+
   /** The keys by their tenants, in an order that differs between replicas. A client may have put a string into one. */
   of(queue: string): ReadonlyMap<string, string> {
     return this.#byQueue.get(queue) ?? NONE

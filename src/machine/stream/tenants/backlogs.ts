@@ -96,7 +96,7 @@ export function appendToBacklog(
   const backlog = targetOf(queue, backlogKeyOf(queue.key, tenant) as string)
   if (isError(backlog)) return backlog
   backlog.stream.lastId = laterId(backlog.stream.lastId, tenants.lastBacklogId)
-  tenants.lastBacklogId = append(backlog, fields)
+  tenants.lastBacklogId = append(backlog, fields, queue)
   queue.state.noteChange(queue.key)
   return tenants.lastBacklogId
 }

@@ -139,7 +139,8 @@ function moveAll(queue: DeliveryStep, tenant: string, front: Front): number {
     if (idAt(stream.lastId, at.now) === null) break
     const entry = withFields(fields, [BACKLOG_FIELDS.from, formatId(id)])
     state.shared.growth.take(movedBytes(entry))
-    moveJob(queue, { kind: 'refill', tenant, entry, from: id, entryId: append(queue, entry) })
+    const entryId = append(queue, entry, null)
+    moveJob(queue, { kind: 'refill', tenant, entry, from: id, entryId })
     moved += 1
   }
   if (moved > 0) noteEntered(stream, tenant, moved)
