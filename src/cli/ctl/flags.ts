@@ -57,6 +57,20 @@ export type ControlFlags = AccessFlags & {
   readonly groups?: string
   readonly group?: string
   readonly retention?: string
+  readonly tenant?: string
+  readonly idPrefix?: string
+  readonly error?: string
+  readonly maxRunning?: string
+  readonly concurrency?: string
+  readonly weight?: string
+  readonly pauseFor?: string
+  readonly tenantConcurrency?: string
+  readonly tenantRate?: string
+  readonly tenantWeight?: string
+  readonly reset?: boolean
+  readonly pauseTenants?: boolean
+  readonly resumeTenants?: boolean
+  readonly resetTenants?: boolean
   readonly yes?: boolean
 }
 

@@ -5,6 +5,12 @@ import { parseMs } from './values.ts'
 
 const BY: Flag = ['--by <kind>', 'what <job> is (default: id)', ['id', 'entry', 'schedule']]
 const GROUP: Flag = ['--group <name>', 'a further group of the queue (default: workers)']
+const TENANT: Flag = ['--tenant <name>', 'the tenant to which the id belongs']
+const FILTER: readonly Flag[] = [
+  ['--tenant <name>', "only the jobs of this tenant; '': those without one"],
+  ['--id-prefix <text>', 'only the jobs whose id begins with this'],
+  ['--error <text>', 'only the jobs whose last error contains this'],
+]
 
 export const JOB_QUEUES_SECTION: Section = {
   load: async () => (await import('./commands/queue-commands.ts')).QUEUE_COMMANDS,
@@ -32,18 +38,21 @@ export const JOB_SECTION: Section = {
       ['--count <n>', 'how many (default: 100)'],
       ['--after <cursor>', 'the cursor that the previous page printed'],
       ['--partitions', 'also the counts and the key of each partition'],
+      ...FILTER,
       GROUP,
     ],
     [
       'job <queue> <job>',
       'one job: state, data, progress, result, times, error with its stack, and attempts',
       BY,
+      TENANT,
       GROUP,
     ],
     [
       'add-job <queue> <json>',
       `add a job\n\nExample: slotcast ctl add-job mail '{"to": "ann"}' --id welcome-ann`,
       ['--id <id>', 'a job with an id that the queue remembers is not added again'],
+      ['--tenant <name>', 'whose job it is; tenants take turns, and each has its own ids'],
       ['--order <value>', 'jobs with the same value run one at a time'],
       ['--delay <time>', 'the job arrives after this time'],
       ['--time-limit <time>', 'an attempt fails after this time'],
@@ -54,18 +63,51 @@ export const JOB_SECTION: Section = {
     [
       'wait-job <queue> <id>',
       'wait until a job has ended, and show it\n\nExits with 1 if it is dead or unknown, and with 10 after the timeout.',
+      TENANT,
       [
         '--timeout <time>',
         'give up after this time (default: never)',
         text => parseMs('--timeout', text),
       ],
     ],
-    ['retry-job <queue> <job>', 'let a dead or delayed job run now', BY, GROUP],
+    ['retry-job <queue> <job>', 'let a dead or delayed job run now', BY, TENANT, GROUP],
     [
       'remove-job <queue> <job>',
       'delete a job or a schedule, cancel its handler, and free its id',
       BY,
+      TENANT,
       ['--group <name>', 'delete only the dead job of this further group'],
+    ],
+    [
+      'retry-jobs <queue> <state>',
+      'let all dead or delayed jobs that fit a filter run now\n\nExample: slotcast ctl retry-jobs mail dead --tenant acme --error timeout',
+      ...FILTER,
+      GROUP,
+    ],
+    [
+      'remove-jobs <queue> <state>',
+      'delete all jobs in one state that fit a filter, and free their ids\n\nThe states are delayed, waiting, running, done and dead.\nExample: slotcast ctl remove-jobs mail waiting --tenant acme',
+      ...FILTER,
+      GROUP,
+      ['--yes', 'do not ask'],
+    ],
+    [
+      'tenants <queue>',
+      "each tenant's waiting, running and dead jobs, oldest wait and limits",
+      ['--count <n>', 'how many (default: 100)'],
+      ['--after <cursor>', 'the cursor that the previous page printed'],
+      GROUP,
+    ],
+    [
+      'configure-tenant <queue> <tenant>',
+      "give one tenant limits of its own, or pause or resume it\n\nThe name '' stands for the jobs without a tenant.\nExample: slotcast ctl configure-tenant mail acme --weight 3 --concurrency 20",
+      ['--concurrency <n>', 'how many of its jobs run at once; off: no limit'],
+      ['--rate <n/time>', 'how many of its jobs begin, such as 10/1s; off: no limit'],
+      ['--weight <n>', 'its share of the workers beside other busy tenants, from 1 to 1000'],
+      ['--pause', 'begin none of its jobs until --resume'],
+      ['--pause-for <time>', 'begin none of its jobs for this time'],
+      ['--resume', 'resume a paused tenant'],
+      ['--reset', "first forget its settings, so that it has the queue's defaults"],
     ],
     [
       'configure-queue <queue>',
@@ -81,6 +123,13 @@ export const JOB_SECTION: Section = {
       ['--time-limit <time>', 'an attempt fails after this time; off: no limit'],
       ['--pause', 'begin no jobs until --resume'],
       ['--resume', 'resume a paused queue'],
+      ['--max-running <n>', 'how many jobs all workers together run at once; off: no limit'],
+      ['--tenant-concurrency <n>', 'how many jobs of each tenant run at once; off: no limit'],
+      ['--tenant-rate <n/time>', 'how many jobs of each tenant begin; off: no limit'],
+      ['--tenant-weight <n>', 'the weight of each tenant that has none of its own'],
+      ['--pause-tenants', 'pause each tenant, except those that are resumed one by one'],
+      ['--resume-tenants', 'end that pause'],
+      ['--reset-tenants', 'first forget the defaults of tenants; their own settings stay'],
     ],
     [
       'shorten-ids <queue> <time>',

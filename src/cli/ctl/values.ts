@@ -4,7 +4,9 @@ import type { Ms } from '../../base/types.ts'
 import { orRefuse } from '../../config/command-line.ts'
 import { readBoolean, readDuration, readInteger, readSize } from '../../config/quantities.ts'
 import type { Duration } from '../../gen/google/protobuf/duration.ts'
+import type { QueueSettings } from '../../gen/slotcast/v1/job.ts'
 import { refuse } from './output/output.ts'
+import { shown } from './output/untrusted.ts'
 
 const MS_BY_UNIT: Readonly<Record<string, Ms>> = {
   ms: 1,
@@ -51,6 +53,32 @@ export function parseBoolean(what: string, text: string): boolean {
 
 export function isOff(text: string): boolean {
   return readBoolean(text) === false
+}
+
+/** A count, or 0 for `off`. */
+export function parseLimit(what: string, text: string): number {
+  return isOff(text) ? 0 : parseCount(what, text)
+}
+
+export function parsePair(
+  what: string,
+  text: string,
+  mark: string,
+  example: string,
+): [string, string] {
+  const [first, second, more] = text.split(mark)
+  if (!first || !second || more !== undefined)
+    refuse(`${what} needs a value such as ${example}, not ${shown(text)}`)
+  return [first, second]
+}
+
+export function parseRate(what: string, text: string): QueueSettings['rate'] {
+  if (isOff(text)) return { count: 0, period: undefined }
+  const [count, period] = parsePair(what, text, '/', '10/1s')
+  return {
+    count: parseCount(what, count),
+    period: parseDuration(what, period.replace(/^[a-z]/, '1$&')),
+  }
 }
 
 /** The milliseconds of a Duration or a Timestamp. */

@@ -1,11 +1,9 @@
 // The commands of `slotcast ctl` for jobs. Any node serves them, by JobService.
 
-import { isUtf8 } from 'node:buffer'
 import { missingNames } from '../../../api/partial.ts'
 import { EXIT_REFUSED } from '../../../base/errors.ts'
-import { SHARED_QUEUES_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
+import { SHARED_QUEUES_LEVEL, TABLE_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { counted } from '../../../base/readable.ts'
-import { ClusterServiceService } from '../../../gen/slotcast/v1/cluster_service.ts'
 import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
 import {
   type JobServiceGetRequest,
@@ -15,12 +13,21 @@ import {
 } from '../../../gen/slotcast/v1/job_service.ts'
 import { STATUS } from '../../../grpc/grpc-status.ts'
 import { confirm } from '../../confirm.ts'
-import { AnyNode, isTransient } from '../any-node.ts'
+import { type AnyNode, isTransient } from '../any-node.ts'
 import { asOperational, CALL_MS, call, codeOf, type Method } from '../calls.ts'
-import type { ControlCommand, ControlFlags } from '../flags.ts'
+import type { ControlCommand } from '../flags.ts'
 import { WORKERS } from '../job-calls.ts'
+import {
+  filterOf,
+  type OnQueue,
+  onQueue,
+  parseText,
+  requireVersion,
+  tenantOf,
+} from '../on-queue.ts'
 import { refuse, show } from '../output/output.ts'
 import {
+  entryText,
   jobFacts,
   jobQueueFacts,
   printJob,
@@ -31,13 +38,25 @@ import { safeText, shown } from '../output/untrusted.ts'
 import { markPartial } from '../partial.ts'
 import { isWord } from '../positions.ts'
 import { nextMark } from '../producer.ts'
-import { parseName, shownName } from '../shell-words.ts'
-import { asDuration, isOff, parseCount, parseDuration, parseMs } from '../values.ts'
+import { shownName } from '../shell-words.ts'
+import {
+  asDuration,
+  isOff,
+  parseCount,
+  parseDuration,
+  parseLimit,
+  parseMs,
+  parsePair,
+  parseRate,
+} from '../values.ts'
 import { clusterVersion } from './queue-commands.ts'
+import { tenantDefaultsOf } from './tenant-commands.ts'
 
 const LISTED = '100'
 const PAGE_MAX = 1_000
 const MORE_PAGES_MAX = 3
+/** A page looks at a bounded number of jobs, so with a filter many may be empty. */
+const FILTERED_PAGES_MAX = 1_000
 /** The beginning of the cursors of a list that has the newest jobs first. */
 const NEWEST = 'newest:'
 /** A wait asks again after this time, so that a node that hangs is noticed. */
@@ -54,8 +73,6 @@ const LISTS = new Map<string, JobServiceListRequest['which']>([
   ['schedules', { $case: 'schedules', value: true }],
 ])
 
-type OnQueue = { readonly flags: ControlFlags; readonly cluster: AnyNode; readonly queue: string }
-
 export const JOB_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   jobs: onQueue((on, state) => (state === '' ? describeQueue(on) : listJobs(on, state))),
   job: onQueue(showJob),
@@ -66,19 +83,6 @@ export const JOB_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   'configure-queue': onQueue(on => storeSettings(on).then(() => describeQueue(on))),
   'shorten-ids': onQueue(shortenIds),
   'delete-queue': onQueue(deleteQueue),
-}
-
-function onQueue(work: (on: OnQueue, argument: string) => Promise<void>): ControlCommand {
-  return async (flags, [queue = '', argument = '']) =>
-    work({ flags, queue: parseText(queue), cluster: await AnyNode.at(flags.address) }, argument)
-}
-
-function parseText(word: string): string {
-  return textOfName(parseName(word))
-}
-
-export function textOfName(name: Buffer): string {
-  return isUtf8(name) ? name.toString() : refuse('the names of queues and jobs must be UTF-8')
 }
 
 /** The further group that `--group` names, if any. Older nodes would ignore it, and act on `workers`. */
@@ -103,11 +107,12 @@ async function furtherGroup({ flags, cluster, queue }: OnQueue): Promise<string 
 
 async function named(on: OnQueue, name: string): Promise<JobServiceGetRequest> {
   const by = { $case: on.flags.by ?? 'id', value: parseText(name) }
-  return { queue: on.queue, job: { by }, group: await furtherGroup(on) }
+  const job = { by, tenant: await tenantOf(on) }
+  return { queue: on.queue, job, group: await furtherGroup(on) }
 }
 
 function refuseUnknown(
-  { flags: { by = 'id', group = WORKERS }, queue }: OnQueue,
+  { flags: { by = 'id', group = WORKERS, tenant }, queue }: OnQueue,
   name: string,
 ): never {
   if (group !== WORKERS)
@@ -116,13 +121,18 @@ function refuseUnknown(
     )
   const hint =
     by === 'id' && /\d{13}-\d+(@\d+)?$/.test(name) ? '. `job --by entry` takes an entry' : ''
+  const owner = tenant && by === 'id' ? ` of the tenant ${shownName(parseText(tenant))}` : ''
   return refuse(
-    `${shownName(queue)} knows no job with the ${by} ${shownName(name)}: it was never added, was removed, or is forgotten${hint}`,
+    `${shownName(queue)} knows no job with the ${by} ${shownName(name)}${owner}: it was never added, was removed, or is forgotten${hint}`,
   )
 }
 
 async function describeQueue({ flags, cluster, queue }: OnQueue): Promise<void> {
   if ((flags.group ?? WORKERS) !== WORKERS) refuse('--group needs a state, such as dead')
+  if ((flags.tenant ?? flags.idPrefix ?? flags.error) !== undefined)
+    refuse(
+      `a filter needs a state, such as dead. \`${flags.invocation} tenants\` counts the jobs of each tenant`,
+    )
   const facts = jobQueueFacts(
     await cluster.request(service.describe, { queue, allowPartial: true }),
   )
@@ -142,6 +152,7 @@ async function listJobs(on: OnQueue, state: string): Promise<void> {
     queue,
     which,
     group,
+    filter: await filterOf(on),
     pageSize,
     pageToken: flags.after ?? '',
     allowPartial: true,
@@ -152,12 +163,12 @@ async function listJobs(on: OnQueue, state: string): Promise<void> {
     nextPageToken: next,
     missing,
   } = (hasEnded ? await newestPage(cluster, request) : null) ??
-  (await cluster.request(service.list, request))
+  (await filled(cluster, request, await cluster.request(service.list, request), 0))
   const none = isWord(state, 'done')
     ? `None found. Only ${group === undefined ? 'jobs with an id are' : 'the group workers has its done jobs'} remembered.`
     : 'None found.'
   const partial = markPartial(missing)
-  const isEmpty = isWord(state, 'dead') && jobs.length === 0 && group === undefined
+  const isEmpty = isWord(state, 'dead') && jobs.length === 0 && !group && !request.filter
   const elsewhere = isEmpty ? await deadInGroups(on) : []
   show(
     flags,
@@ -187,22 +198,32 @@ async function newestPage(
 ): Promise<JobServiceListResponse | null> {
   const after = request.pageToken
   if (after !== '' && !after.startsWith(NEWEST)) return null
-  const ask = (pageToken: string, pageSize: number): Promise<JobServiceListResponse> =>
-    cluster.request(service.list, { ...request, pageToken, pageSize, newestFirst: true })
-  const page = await ask(after.slice(NEWEST.length), request.pageSize).catch((error: unknown) => {
+  const newest = { ...request, pageToken: after.slice(NEWEST.length), newestFirst: true }
+  const first = await cluster.request(service.list, newest).catch((error: unknown) => {
     if (after === '' && codeOf(error) === STATUS.INVALID_ARGUMENT) return null
     throw error
   })
-  if (page === null) return null
-  // A page may be short although more follow.
-  for (let left = MORE_PAGES_MAX; left > 0; left -= 1) {
+  if (first === null) return null
+  const page = await filled(cluster, newest, first, MORE_PAGES_MAX)
+  return { ...page, nextPageToken: page.nextPageToken && NEWEST + page.nextPageToken }
+}
+
+/** Adds further pages to `page`, which may be short although more follow. @param pagesMax without a filter */
+async function filled(
+  cluster: AnyNode,
+  request: JobServiceListRequest,
+  page: JobServiceListResponse,
+  pagesMax: number,
+): Promise<JobServiceListResponse> {
+  for (let left = request.filter ? FILTERED_PAGES_MAX : pagesMax; left > 0; left -= 1) {
     if (page.jobs.length >= request.pageSize || page.nextPageToken === '') break
-    const more = await ask(page.nextPageToken, request.pageSize - page.jobs.length)
+    const rest = { pageToken: page.nextPageToken, pageSize: request.pageSize - page.jobs.length }
+    const more = await cluster.request(service.list, { ...request, ...rest })
     page.jobs = page.jobs.concat(more.jobs)
     page.missing = page.missing.concat(more.missing)
     page.nextPageToken = more.nextPageToken
   }
-  return { ...page, nextPageToken: page.nextPageToken && NEWEST + page.nextPageToken }
+  return page
 }
 
 function report({ flags }: OnQueue, job: Job): void {
@@ -214,7 +235,8 @@ async function showJob(on: OnQueue, name: string): Promise<void> {
   report(on, job ?? refuseUnknown(on, name))
 }
 
-async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise<void> {
+async function addJob(on: OnQueue, json: string): Promise<void> {
+  const { flags, cluster, queue } = on
   try {
     JSON.parse(json)
   } catch {
@@ -224,15 +246,10 @@ async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise
   const { unique = '', replace = false } = flags
   if (id === '') refuse('--id must not be empty')
   if (flags.unique !== undefined && unique !== 'unfinished') refuse('--unique must be unfinished')
-  if (unique || replace) {
-    // An older node would ignore the option.
-    const { topology } = await cluster.request(ClusterServiceService.getTopology, {})
-    if ((topology?.clusterVersion ?? 0) < TABLE_LEVEL)
-      refuse(
-        `--unique and --replace need cluster version ${TABLE_LEVEL}: see \`${flags.invocation} upgrade\``,
-      )
-  }
-  const options = { id: parseText(id ?? ''), order, keepResult, unique, replace }
+  if (unique || replace) await requireVersion(on, TABLE_LEVEL, '--unique and --replace need')
+  if (flags.tenant === '') refuse('--tenant must not be empty')
+  const tenant = (await tenantOf(on)) ?? ''
+  const options = { id: parseText(id ?? ''), tenant, order, keepResult, unique, replace }
   const job = NewJob.create({ data: Buffer.from(json), ...options })
   if (delay !== undefined) job.when = { $case: 'delay', value: parseDuration('--delay', delay) }
   if (timeLimit !== undefined) job.timeout = parseDuration('--time-limit', timeLimit)
@@ -245,22 +262,26 @@ async function addJob({ flags, cluster, queue }: OnQueue, json: string): Promise
     useTable: true,
   }
   const [added] = (await cluster.request(service.add, request)).jobs
-  const { entry, duplicate, replaced, error } = added ?? {}
+  const { entry = '', duplicate, replaced, error } = added ?? {}
   if (error !== undefined) refuse(safeText(error.text.replace(/^ERR /, '')))
   show(flags, { entry, duplicate, replaced }, () => {
-    if (duplicate) return `Not added: the queue remembers this id, from ${entry}.`
-    return replaced ? `Replaced the delayed job, which is now ${entry}.` : `${entry}`
+    if (duplicate) return `Not added: the queue remembers this id, from ${entryText(entry)}.`
+    return replaced
+      ? `Replaced the delayed job, which is now ${entryText(entry)}.`
+      : entryText(entry)
   })
 }
 
 async function waitForJob(on: OnQueue, name: string): Promise<void> {
   const { flags, cluster, queue } = on
   const endsAt = performance.now() + (flags.timeout ?? Number.POSITIVE_INFINITY)
+  const tenant = await tenantOf(on)
   for (;;) {
     const left = Math.max(1, Math.ceil(endsAt - performance.now()))
     const request = {
       queue,
       id: parseText(name),
+      tenant,
       timeout: asDuration(Math.min(left, WAIT_SLICE_MS)),
     }
     const job = (await cluster.request(service.wait, request)).job ?? refuseUnknown(on, name)
@@ -301,22 +322,6 @@ async function removeJob(on: OnQueue, name: string): Promise<void> {
   show(on.flags, outcome, () => 'Removed.')
 }
 
-function parsePair(what: string, text: string, mark: string, example: string): [string, string] {
-  const [first, second, more] = text.split(mark)
-  if (!first || !second || more !== undefined)
-    refuse(`${what} needs a value such as ${example}, not ${shown(text)}`)
-  return [first, second]
-}
-
-function parseRate(text: string): QueueSettings['rate'] {
-  if (isOff(text)) return { count: 0, period: undefined }
-  const [count, period] = parsePair('--rate', text, '/', '10/1s')
-  return {
-    count: parseCount('--rate', count),
-    period: parseDuration('--rate', period.replace(/^[a-z]/, '1$&')),
-  }
-}
-
 function parseKept(text: string): bigint {
   if (isWord(text, 'all')) return -1n
   return isWord(text, '0') ? 0n : BigInt(parseCount('--keep-finished', text))
@@ -328,6 +333,7 @@ export async function storeSettings(on: OnQueue): Promise<void> {
     maxDeliveries: most,
     backoff,
     rate,
+    maxRunning,
     keepFinished,
     timeLimit,
     pause,
@@ -340,8 +346,7 @@ export async function storeSettings(on: OnQueue): Promise<void> {
   const settings = QueueSettings.create()
   if (lease !== undefined && isOff(lease)) refuse('the workers of a queue need a lease')
   if (lease !== undefined) settings.lease = parseDuration('--lease', lease, 'ms')
-  if (most !== undefined)
-    settings.maxDeliveries = isOff(most) ? 0 : parseCount('--max-deliveries', most)
+  if (most !== undefined) settings.maxDeliveries = parseLimit('--max-deliveries', most)
   if (backoff !== undefined) {
     const [min, max] = parsePair('--backoff', backoff, ',', '1s,1m')
     settings.backoff = {
@@ -349,7 +354,9 @@ export async function storeSettings(on: OnQueue): Promise<void> {
       max: parseDuration('--backoff', max),
     }
   }
-  if (rate !== undefined) settings.rate = parseRate(rate)
+  if (rate !== undefined) settings.rate = parseRate('--rate', rate)
+  if (maxRunning !== undefined) settings.maxRunning = parseLimit('--max-running', maxRunning)
+  settings.tenants = tenantDefaultsOf(on.flags)
   if (keepFinished !== undefined) settings.keepFinished = parseKept(keepFinished)
   if (timeLimit !== undefined)
     settings.timeout = isOff(timeLimit) ? asDuration(0) : parseDuration('--time-limit', timeLimit)
@@ -360,6 +367,8 @@ export async function storeSettings(on: OnQueue): Promise<void> {
   const partitions = typeof count === 'string' ? parseCount('--partitions', count) : undefined
   if (Object.values({ ...settings, groups, partitions }).every(value => value === undefined))
     refuse('configure-queue needs a setting: --help lists them')
+  if ((maxRunning ?? settings.tenants) !== undefined)
+    await requireVersion(on, TENANTS_LEVEL, '--max-running and the limits of tenants need')
   await on.cluster.request(service.configure, { queue: on.queue, settings, partitions })
 }
 

@@ -7,6 +7,7 @@ import { DELIVERY_COMMANDS } from './delivery-commands.ts'
 import { JOB_COMMANDS } from './job-commands.ts'
 import { REMEDY_COMMANDS } from './remedy-commands.ts'
 import { TAIL_COMMANDS } from './tail.ts'
+import { TENANT_COMMANDS } from './tenant-commands.ts'
 
 export const KEYED_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   ...ADD_COMMANDS,
@@ -14,4 +15,5 @@ export const KEYED_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   ...JOB_COMMANDS,
   ...REMEDY_COMMANDS,
   ...TAIL_COMMANDS,
+  ...TENANT_COMMANDS,
 }

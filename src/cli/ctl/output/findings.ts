@@ -29,6 +29,12 @@ function remediesOf({ key, group, cause, consumer, entryId, partitions }: Findin
       return [`jobs ${nameWord(key)} waiting`]
     case 'no-list':
       return [`configure-queue ${nameWord(key)} --partitions ${partitions}`]
+    case 'no-queue':
+      return [
+        `configure-queue ${nameWord(key)} ${partitions ? `--partitions ${partitions}` : '--resume'}`,
+      ]
+    case 'held-limit':
+      return [`tenants ${nameWord(key)} --group ${nameWord(group)}`]
     case 'hot-partition':
     case 'missing-partitions':
       return [`jobs ${nameWord(key)} --partitions`]

@@ -6,12 +6,13 @@ import { type Job, jobStateToJSON } from '../../../gen/slotcast/v1/job.ts'
 import type { JobServiceDescribeResponse } from '../../../gen/slotcast/v1/job_service.ts'
 import { isoTime } from '../dead-letter.ts'
 import { WORKERS } from '../job-calls.ts'
-import { shownName } from '../shell-words.ts'
+import { nameWord, shownName } from '../shell-words.ts'
 import { msOf } from '../values.ts'
 import { columns } from './columns.ts'
 import { bytesJson } from './output.ts'
 import { line, msText, type Row } from './print-delivery.ts'
 import { failureLines } from './print-failure.ts'
+import { limitFacts, limitRows } from './print-tenants.ts'
 import { safeText } from './untrusted.ts'
 
 /** Longer values are cut. `--json` has them whole. */
@@ -19,12 +20,18 @@ const VALUE_BYTES_MAX = 2048
 const CELL_BYTES_MAX = 80
 const DAY_MS = 86_400_000
 
+/** An entry in a backlog has its tenant's name. With hidden characters, it takes a form that `--by entry` accepts. */
+export function entryText(entry: string): string {
+  return safeText(entry) === entry ? entry : nameWord(Buffer.from(entry))
+}
+
 export function jobFacts(job: Job) {
   const [data, progress, result] = [job.data, job.progress, job.result].map(value =>
     value?.length ? bytesJson(value) : null,
   )
   return {
     id: job.id || null,
+    tenant: job.tenant || null,
     entry: job.entry,
     state: jobStateToJSON(job.state).replace('JOB_STATE_', '').toLowerCase(),
     ...{ data, progress, result },
@@ -58,8 +65,9 @@ function textsOf(job: Job, bytesMax: number): Record<string, string> {
     safeText(bytes.toString('utf8', 0, bytesMax)) +
     (bytes.length > bytesMax ? `... (${bytes.length} bytes)` : '')
   return {
-    entry: job.entry,
+    entry: entryText(job.entry),
     id: name(job.id),
+    tenant: name(job.tenant),
     schedule: name(job.schedule),
     rule: name(job.rule),
     state,
@@ -130,7 +138,7 @@ export function jobQueueFacts({
     missing: partitions.flatMap(({ error }, index) => (error ? `partition ${index}` : [])),
   }
   if (settings === undefined) return { ...figures, settings: null }
-  const { lease, backoff, rate, timeout, retention, ...same } = settings
+  const { lease, backoff, rate, timeout, retention, maxRunning = 0, tenants, ...same } = settings
   return {
     ...figures,
     settings: {
@@ -140,6 +148,8 @@ export function jobQueueFacts({
       rate: rate?.count ? { count: rate.count, perMs: msOf(rate.period) } : null,
       timeoutMs: msOf(timeout) ?? 0,
       retentionMs: msOf(retention) ?? 0,
+      maxRunning,
+      tenants: limitFacts(tenants),
     },
   }
 }
@@ -205,11 +215,13 @@ function settingsLines({ settings, partitions, missing }: QueueFacts): string[] 
     ['time limit', timeoutMs ? msText(timeoutMs) : 'none'],
     ['paused', paused ? 'yes' : 'no'],
   ]
+  if (settings.maxRunning > 0) rows.push(['max running', settings.maxRunning])
   const days = settings.retentionMs / DAY_MS
   if (days > 0)
     rows.push(['retention', Number.isInteger(days) ? `${days}d` : msText(settings.retentionMs)])
   if (settings.groups.length > 0)
     rows.push(['further groups', settings.groups.map(shownName).join(', ')])
   if (partitions.length > 0) rows.push(['partitions', partitions.length])
-  return ['Settings', ...rows.map(line)]
+  const limits = limitRows(settings.tenants).map(line)
+  return ['Settings', ...rows.map(line), ...(limits.length > 0 ? ['Each tenant', ...limits] : [])]
 }
