@@ -27,7 +27,7 @@ const AUDITED: ReadonlyMap<string, number> = new Map([
 const WITHOUT_PRIORITY: ReadonlySet<string> = new Set([
   ...['xack', 'xackdel', 'xnack', 'xclaim', 'xautoclaim', 'xdel', 'xdelex', 'xtrim', 'xgroup'],
   ...['xinfo', 'xlen', 'xpending', 'xjob|describe', 'xjob|list', 'xjob|partitions'],
-  ...['xjob|join', 'xjob|running'],
+  ...['xjob|join', 'xjob|running', 'xjob|tenants'],
   ...['llen', 'hlen', 'scard', 'zcard', 'type', 'ttl', 'pttl', 'memory', 'object'],
 ])
 

@@ -64,6 +64,8 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
   denial(caller: JobCaller, words: readonly Word[]): ErrorReply | null
   /** Whether the caller may run a command. Unlike a denial, a no is not noted in ACL LOG. */
   allows(caller: JobCaller, words: readonly Word[]): boolean
+  /** Writes one line to the audit log for the `count` commands that `words` stand for. */
+  audit(caller: JobCaller, words: readonly string[], count: number): void
   ownerOf(slot: Slot): ShardId
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
 }

@@ -34,21 +34,25 @@ const STRIDE = 720_720
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const turnLimits = { clockEnd: TURN_END / 2, wakesMax: 20_000 }
 
+/** The turn of a tenant that goes before all others, however many jobs it runs. */
+const FIRST = 0
 const NEVER = Number.POSITIVE_INFINITY
 const [HEAD, TENANTS] = [0, 1]
 
-function heapBy(compare: (a: Tenant, b: Tenant) => number): Heap<Tenant> {
-  return new Heap<Tenant>({
-    isBefore: (a, b) => (compare(a, b) || a.number - b.number) < 0,
-    setPlace(tenant, place) {
-      tenant.place = place
-    },
-  })
+function setPlace(tenant: Tenant, place: number): void {
+  tenant.place = place
 }
 
-const byTurn = (a: Tenant, b: Tenant): number =>
-  a.rank - b.rank || a.turn - b.turn || a.since - b.since
-const byTime = (a: Tenant, b: Tenant): number => a.wakesAt - b.wakesAt
+/** The numbers decide only in a forged dump, where two tenants may have become eligible at once. */
+function goesFirst(a: Tenant, b: Tenant): boolean {
+  if (a.rank !== b.rank) return a.rank < b.rank
+  if (a.turn !== b.turn) return a.turn < b.turn
+  return a.since === b.since ? a.number < b.number : a.since < b.since
+}
+
+function wakesFirst(a: Tenant, b: Tenant): boolean {
+  return a.wakesAt === b.wakesAt ? a.number < b.number : a.wakesAt < b.wakesAt
+}
 
 export class Turns {
   /** The group passes over the jobs that had an ID up to this in a backlog, because it has sought beyond them. */
@@ -64,11 +68,11 @@ export class Turns {
   #now: Ms = 0
   readonly #byName = new Map<string, Tenant>()
   readonly #byNumber = new Map<number, Tenant>()
-  readonly #eligible = heapBy(byTurn)
+  readonly #eligible = new Heap<Tenant>({ isBefore: goesFirst, setPlace })
   /** The tenants that a time makes eligible. */
-  readonly #sleeping = heapBy(byTime)
+  readonly #sleeping = new Heap<Tenant>({ isBefore: wakesFirst, setPlace })
   /** The tenants without jobs. Each stays until its rate has forgotten it. */
-  readonly #leaving = heapBy(byTime)
+  readonly #leaving = new Heap<Tenant>({ isBefore: wakesFirst, setPlace })
   /** The sum of the eligible tenants' shares. */
   #startable = 0
   /** While rows are counted anew, no tenant is filed. */
@@ -182,7 +186,7 @@ export class Turns {
     const share = isEligible ? tenant.startable : 0
     this.#startable += share - tenant.share
     tenant.share = share
-    tenant.rank = Math.floor(tenant.running / tenant.limits.weight)
+    tenant.rank = tenant.turn === FIRST ? -1 : Math.floor(tenant.running / tenant.limits.weight)
     const leaves = tenant.isEmpty && tenant.number !== 0
     tenant.wakesAt = leaves ? tenant.paidAt : opensAt
     if (isEligible) this.#move(tenant, this.#eligible)
@@ -219,7 +223,8 @@ export class Turns {
     const by = this.#clock - Math.floor(turnLimits.clockEnd / 2)
     const tenants = [...this.#byName.values()].filter(({ since }) => since > 0)
     for (const tenant of tenants) this.#move(tenant, null)
-    for (const tenant of this.#byName.values()) tenant.turn = Math.max(0, tenant.turn - by)
+    for (const tenant of this.#byName.values())
+      if (tenant.turn !== FIRST) tenant.turn = Math.max(FIRST + 1, tenant.turn - by)
     for (const tenant of tenants) this.#move(tenant, this.#eligible)
     this.#clock -= by
   }
@@ -251,6 +256,18 @@ export class Turns {
     tenant.debt = afterDeliveries(tenant.debt, tenant.limits, this.#now, 1)
   }
 
+  /**
+   * Gives back the turn and the token of a last attempt that was released. Its worker has made room for it, and would
+   * otherwise get the jobs of other tenants each time (broker/jobs/work/last-attempts.ts).
+   */
+  refund(tenant: Tenant): void {
+    const { debt, limits } = tenant
+    tenant.debt = { ...debt, amount: Math.max(0, debt.amount - limits.rateMs) }
+    this.#file(tenant)
+    if (tenant.since > 0) tenant.turn = FIRST
+    this.#file(tenant)
+  }
+
   /** About how many jobs a read at `now` can start. It is 0 only if there is none. */
   readyCount(now: Ms): number {
     const woken = this.#sleeping.at(0)
@@ -266,7 +283,7 @@ export class Turns {
   /** The jobs that a read of `count` at `now` probably starts, and some more. */
   upcoming(now: Ms, count: number): StreamId[] {
     const tenants: Tenant[] = []
-    const candidates = new Heap<Tenant>({ isBefore: (a, b) => byTurn(a, b) < 0, setPlace() {} })
+    const candidates = new Heap<Tenant>({ isBefore: goesFirst, setPlace() {} })
     const consider = (place: number): void => {
       const tenant = this.#eligible.at(place)
       if (tenant !== undefined) candidates.add(tenant)

@@ -5,6 +5,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { NewJob } from '../../../broker/jobs/adding.ts'
 import type { QueueDescription } from '../../../broker/jobs/job-service.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
+import type { TenantStatus } from '../../../broker/jobs/tenant-list.ts'
 import type { Duration } from '../../../gen/google/protobuf/duration.ts'
 import type { Recurrence } from '../../../gen/slotcast/v1/delivery.ts'
 import type * as wire from '../../../gen/slotcast/v1/job.ts'
@@ -101,6 +102,16 @@ export function jobMessageOf(job: JobInfo): wire.Job {
       endTime: durationOrNone(endedAt),
       reason,
     })),
+  }
+}
+
+export function tenantMessageOf(tenant: TenantStatus): wire.TenantStatus {
+  const { name, waiting, running, dead, oldestWaitMs, settings } = tenant
+  return {
+    name,
+    ...widened({ waiting, running, dead }),
+    oldestWait: oldestWaitMs === null ? undefined : durationOf(BigInt(oldestWaitMs)),
+    settings: tenantSettingsMessageOf(settings),
   }
 }
 
