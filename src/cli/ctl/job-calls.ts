@@ -54,6 +54,7 @@ async function timesIn(
     const request = {
       queue: key.toString(),
       which,
+      filter: undefined,
       pageSize: PAGE_JOBS,
       pageToken,
       allowPartial: false,

@@ -13,11 +13,15 @@ import { filterOf, type OnQueue, onQueue, parseText, requireVersion } from '../o
 import { refuse, show } from '../output/output.ts'
 import { printTenants, tenantFacts, tenantWords } from '../output/print-tenants.ts'
 import { shown } from '../output/untrusted.ts'
-import { nameWord, shownName } from '../shell-words.ts'
+import { shownName } from '../shell-words.ts'
 import { parseCount, parseDuration, parseLimit, parseRate } from '../values.ts'
 
 const LISTED = '100'
 const PAGE_MAX = 1_000
+/** Each request counts some thousand further jobs, and they are repeated for at most this time. */
+const COUNTING_MS = 10_000
+const STILL_COUNTING =
+  'Note: the jobs are still being counted, so counts may be wrong and tenants missing. Run it again to go on.'
 
 const STATES = new Map([
   ['dead', JobState.JOB_STATE_DEAD],
@@ -49,15 +53,20 @@ async function listTenants(on: OnQueue): Promise<void> {
     queue,
     group: groupOf(flags),
     pageSize: parseCount('--count', flags.count ?? LISTED, PAGE_MAX),
-    pageToken: parseText(flags.after ?? ''),
+    pageToken: flags.after ?? '',
   }
   await requireVersion(on, TENANTS_LEVEL, 'tenants need')
-  const page = await cluster.request(service.listTenants, request)
+  const endsAt = performance.now() + COUNTING_MS
+  let page = await cluster.request(service.listTenants, request)
+  while (page.incomplete && performance.now() < endsAt)
+    page = await cluster.request(service.listTenants, request)
+  const { incomplete } = page
   const [tenants, next] = [page.tenants.map(tenantFacts), page.nextPageToken]
-  show(flags, { tenants, next: next || null }, () =>
+  show(flags, { tenants, next: next || null, incomplete }, () =>
     [
       tenants.length > 0 ? printTenants(tenants) : 'None found.',
-      ...(next === '' ? [] : [`There may be more: add --after ${nameWord(Buffer.from(next))}`]),
+      ...(next === '' ? [] : [`There may be more: add --after ${next}`]),
+      ...(incomplete ? [STILL_COUNTING] : []),
     ].join('\n'),
   )
 }
