@@ -274,3 +274,63 @@ test(
     })
   },
 )
+
+test(
+  'a tenant with a hostile name is listed, paused, filtered and removed',
+  needsChromium,
+  async () => {
+    const tenant = '<img src=x>/?#%:"@1\n'
+    const shown = JSON.stringify(tenant)
+    const queue = stage().client.queue('tenants')
+    await create('tenants', [])
+    await queue.add(1, { tenant: 'acme', id: 'same' })
+    await fail('tenants', 'FATAL')
+    await Promise.all(Array.from({ length: 1_001 }, () => queue.add(2, { tenant })))
+    await queue.add(3, { tenant, id: 'same' })
+    await stage().visit('queues/tenants', async page => {
+      const [tenants, jobs] = [section(page, 'Tenants'), section(page, 'Jobs')]
+      const table = (): Promise<string[][]> =>
+        cells(tenants, 'Tenant', 'State', 'Waiting', 'Dead', 'Concurrency', 'Weight')
+      await press(jobs, 'Limits')
+      await confirm(page, { 'Max running': '7', Concurrency: '5' })
+      await press(tenants, 'Limits')
+      await confirm(page, { Weight: '3' })
+      await press(tenants, 'Pause')
+      assert.equal(await confirm(page), `Paused the tenant ${shown}.`)
+      await settles(table, [
+        [shown, 'paused', '1,002', '0', '5', '3'],
+        ['acme', '', '0', '1', '5', '1'],
+      ])
+      assert.match(await textOf(jobs.locator('h2')), /at most 7 running/)
+      assert.equal(await overflow(page), 0)
+
+      await click(page, `1,002 waiting of the tenant ${shown}`)
+      await jobs.getByLabel('Id begins with').fill('sa')
+      await settles(() => cells(jobs, 'Job', 'Tenant', 'Data'), [['same', shown, '3']])
+      await click(page, 'same')
+      await settles(() => figure(page, 'Tenant'), shown)
+      assert.match(await figure(page, 'Entry'), /^tenant:<img.*\\n:\d+-\d+$/)
+      await page.goBack()
+      await jobs.getByLabel('Id begins with').fill('')
+      await settles(async () => (await cells(jobs, 'Job')).length, 15)
+      await press(jobs, 'Remove all that match')
+      assert.ok((await textOf(page.getByRole('dialog'))).includes(`whose tenant is ${shown} are`))
+      assert.equal(await confirm(page), 'Removed 1,002 jobs.')
+      await press(tenants, 'Resume')
+      await confirm(page)
+
+      await click(page, '1 dead of the tenant acme')
+      await press(jobs, 'Retry all that match')
+      assert.equal(await confirm(page), 'Retried 1 job.')
+      await press(page, 'Add a job')
+      await confirm(page, { Data: '4', Tenant: 'acme', Id: 'new' })
+      await jobs.getByLabel('Find a job by its id').fill('new')
+      await settles(() => figure(page, 'Tenant'), 'acme')
+      await settles(table, [
+        [shown, '', '0', '0', '5', '3'],
+        ['acme', '', '2', '0', '5', '1'],
+      ])
+      assert.equal(await page.locator('main img').count(), 0)
+    })
+  },
+)

@@ -1,4 +1,4 @@
-// An input that narrows a page. Its text is the parameter `match` of the address.
+// An input that narrows a page. Its text is a parameter of the address, by default `match`.
 
 import { useEffect, useRef } from 'preact/hooks'
 import { route, setParameters } from '../state/route.ts'
@@ -7,12 +7,14 @@ import { useStore } from '../state/store.ts'
 /** A search begins when the user has paused for this long. */
 const TYPING_MS = 300
 
-export function useSearch(): string {
-  return useStore(route).parameters.get('match') ?? ''
+export function useSearch(parameter = 'match'): string {
+  return useStore(route).parameters.get(parameter) ?? ''
 }
 
-export function SearchBox({ label }: { label: string }) {
-  const text = useSearch()
+type Props = { label: string; parameter?: string; size?: number }
+
+export function SearchBox({ label, parameter = 'match', size = 26 }: Props) {
+  const text = useSearch(parameter)
   const input = useRef<HTMLInputElement>(null)
   const timer = useRef(0)
   useEffect(() => {
@@ -22,13 +24,13 @@ export function SearchBox({ label }: { label: string }) {
   useEffect(() => () => clearTimeout(timer.current), [])
   const search = (match: string) => {
     clearTimeout(timer.current)
-    timer.current = setTimeout(() => setParameters({ match }), TYPING_MS)
+    timer.current = setTimeout(() => setParameters({ [parameter]: match }), TYPING_MS)
   }
   return (
     <input
       ref={input}
-      type="search"
-      size={26}
+      type={(parameter === 'match' ? 'search' : 'text') as 'search'}
+      size={size}
       aria-label={label}
       placeholder={label}
       onInput={event => search(event.currentTarget.value)}

@@ -62,7 +62,7 @@ export function Diagnosis({ group }: { group: Group }) {
 function JobButton({ group: { key, group, may }, entry }: { group: Group; entry: string | null }) {
   if (entry === null || typeof group !== 'string' || !may.includes('getJob')) return null
   return (
-    <a class="button" href={`#/${jobPath(key, { entry, group, id: null })}`}>
+    <a class="button" href={`#/${jobPath(key, { entry, group, id: null, tenant: null })}`}>
       View the job
     </a>
   )

@@ -6,12 +6,12 @@ import type { Bytes } from '../../../api/schemas/common.ts'
 import type { JobQueue } from '../../../api/schemas/jobs.ts'
 import { type Action, ActionButton } from '../../parts/action.tsx'
 import { Name } from '../../parts/name.tsx'
-import { showNotice } from '../../parts/notice.tsx'
-import { asRequestError, call, RequestError } from '../../state/request.ts'
+import { call } from '../../state/request.ts'
 import { groupPath, pathWith, route } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
 import { shortName } from '../../text/bytes.ts'
 import { count, counted } from '../../text/format.ts'
+import { parametersOf, runSteps, useFilter } from './filter.tsx'
 import { JobList } from './list.tsx'
 
 function deadByGroup({ counts, deadOfGroups }: JobQueue): Map<string, number> {
@@ -30,7 +30,11 @@ export function DeadJobs({ queue, of }: { queue: Bytes; of: JobQueue }): VNode {
   const group = parameters.get('group') ?? usual
   const own = dead.get(group) ?? 0
   const isUpgraded = of.deadOfGroups !== null
-  const mayRetry = own > 0 && of.may.includes(isUpgraded ? 'retryDeadJobs' : 'redriveDeadLetters')
+  const filter = useFilter()
+  const mayRetry =
+    own > 0 &&
+    filter === null &&
+    of.may.includes(isUpgraded ? 'retryDeadJobs' : 'redriveDeadLetters')
   const steps = (): AsyncIterable<number> =>
     isUpgraded ? byCursor(queue, group) : byCount(queue, group, own)
   return (
@@ -45,7 +49,7 @@ export function DeadJobs({ queue, of }: { queue: Bytes; of: JobQueue }): VNode {
                   {[...dead].map(([name, each]) => (
                     <a
                       key={name}
-                      href={`#/${pathWith(path, { state: 'dead', group: name })}`}
+                      href={`#/${pathWith(path, { state: 'dead', group: name, ...parametersOf(filter) })}`}
                       aria-current={name === group}
                     >
                       <Name of={name} /> <b class={each > 0 ? 'bad' : ''}>{count(each)}</b>
@@ -97,19 +101,6 @@ function retryAll(group: string, dead: number, steps: () => AsyncIterable<number
     title: `Retry ${counted(dead, 'dead job')}`,
     says: `They go back to the waiting jobs of the group ${shortName(group)}, oldest first. Fix the cause first, or they will fail again. Keep this page open until it tells the result.`,
     verb: 'Retry all',
-    run: async () => {
-      let total = 0
-      try {
-        for await (const retried of steps()) {
-          total += retried
-          showNotice(`Retried ${counted(total, 'job')} so far…`)
-        }
-      } catch (error) {
-        if (total === 0) throw error
-        const { status, message } = asRequestError(error)
-        throw new RequestError(status, `it stopped after ${counted(total, 'job')}: ${message}`)
-      }
-      return `Retried ${counted(total, 'job')}.`
-    },
+    run: () => runSteps('Retried', steps()),
   }
 }

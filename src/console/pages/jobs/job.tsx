@@ -1,12 +1,13 @@
 // One job: all that is known of it, and the buttons that retry and remove it.
 
 import type { VNode } from 'preact'
+import { segmentOf } from '../../../api/address.ts'
 import type { OperationId } from '../../../api/routes.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job } from '../../../api/schemas/jobs.ts'
 import { type Action, ActionButton } from '../../parts/action.tsx'
 import { Empty, Facts, Heading, Loaded, Tag, type Tone } from '../../parts/layout.tsx'
-import { Name } from '../../parts/name.tsx'
+import { Name, Phrase } from '../../parts/name.tsx'
 import { Payload } from '../../parts/payload.tsx'
 import { asRequestError, call, RequestError } from '../../state/request.ts'
 import { type Resource, useResource } from '../../state/resource.ts'
@@ -18,7 +19,7 @@ import { Attempts, LastFailure } from './failure.tsx'
 
 type InQueue = { queue: Bytes; may: readonly OperationId[] }
 /** It has an entry or an `id`, which finds a job whose entry has changed. Without a group it is that of `workers`. */
-type Sought = Readonly<Record<'entry' | 'id' | 'group', string | null>>
+type Sought = Readonly<Record<'entry' | 'id' | 'tenant' | 'group', string | null>>
 
 const TONES: Readonly<Record<Job['state'], Tone>> = {
   delayed: 'plain',
@@ -38,16 +39,23 @@ export function ruleOf({ rule }: Job): string | null {
 const furtherGroupOf = ({ group }: Pick<Job, 'group'>): string | null =>
   group === 'workers' ? null : group
 
-export function jobPath(queue: Bytes, job: Pick<Job, 'entry' | 'id' | 'group'>): string {
-  const values = { id: job.id, group: furtherGroupOf(job) }
-  return pathWith(`${queuePath(queue)}/jobs/${job.entry}`, values)
+export function jobPath(queue: Bytes, job: Pick<Job, 'entry' | 'id' | 'tenant' | 'group'>): string {
+  const values = { id: job.id, tenant: job.id && job.tenant, group: furtherGroupOf(job) }
+  // An entry in a backlog has the name of its tenant, which may be any text.
+  const entry = job.entry.startsWith('tenant:') ? segmentOf(job.entry) : job.entry
+  return pathWith(`${queuePath(queue)}/jobs/${entry}`, values)
 }
 
-function useJob(key: Bytes, { entry, id, group }: Sought): Resource<Job> {
+function useJob(key: Bytes, { entry, id, tenant, group }: Sought): Resource<Job> {
   const inGroup = group === null ? {} : { group }
+  const ofTenant = tenant ? { tenant } : {}
   const load = (_: unknown, signal: AbortSignal): Promise<Job> => {
     const get = (by: 'id' | 'entry', job: string): Promise<Job> =>
-      call('getJob', { key, job }, { query: { by, ...inGroup }, signal })
+      call(
+        'getJob',
+        { key, job },
+        { query: { by, ...inGroup, ...(by === 'id' && ofTenant) }, signal },
+      )
     if (entry === null) return get('id', id ?? '')
     return get('entry', entry).catch(thrown => {
       const error = asRequestError(thrown)
@@ -56,12 +64,21 @@ function useJob(key: Bytes, { entry, id, group }: Sought): Resource<Job> {
       throw group !== null && error.status === 400 ? new RequestError(404, error.message) : error
     })
   }
-  return useResource('getJob', { key, job: entry ?? id ?? '' }, { query: inGroup, load })
+  return useResource(
+    'getJob',
+    { key, job: entry ?? id ?? '' },
+    { query: { ...inGroup, ...ofTenant }, load },
+  )
 }
 
 export function JobPage({ queue, entry }: { queue: Bytes; entry: string }): VNode {
   const { parameters } = useStore(route)
-  const sought = { entry, id: parameters.get('id'), group: parameters.get('group') }
+  const sought = {
+    entry,
+    id: parameters.get('id'),
+    tenant: parameters.get('tenant'),
+    group: parameters.get('group'),
+  }
   const found = useJob(queue, sought)
   const query = { allowPartial: true }
   const may = useResource('getJobQueue', { key: queue }, { query, everyMs: null }).data?.may ?? []
@@ -95,7 +112,7 @@ function Gone({ group }: Pick<Sought, 'group'>): VNode {
   return (
     <Empty title="The queue knows no such job">
       {group === null
-        ? 'It has finished and is forgotten, was removed, or was never added. Only jobs with an id are remembered once they are done.'
+        ? 'It has finished and is forgotten, was removed, or was never added. Only jobs with an id are remembered once they are done. The id of a tenant is found only together with that tenant.'
         : 'It was retried, has finished, or was removed. A further group does not remember finished jobs.'}
     </Empty>
   )
@@ -136,7 +153,8 @@ function JobFacts({ job }: { job: Job }) {
       of={{
         State: <Tag tone={TONES[state]}>{state}</Tag>,
         Group: furtherGroupOf(job) && <Name of={job.group} />,
-        Entry: job.entry,
+        Tenant: job.tenant && <Name of={job.tenant} />,
+        Entry: <Phrase of={job.entry} />,
         Rule: ruleOf(job),
         Order: job.order && <Name of={job.order} />,
         Deliveries: job.deliveries || null,
@@ -210,7 +228,8 @@ function remove(key: Bytes, job: Job): Action {
     verb: 'Remove',
     isDangerous: true,
     run: async () => {
-      const query = { by: id === null ? 'entry' : 'id', group: job.group } as const
+      const ofTenant = id !== null && job.tenant && { tenant: job.tenant }
+      const query = { by: id === null ? 'entry' : 'id', group: job.group, ...ofTenant } as const
       const { removed } = await call('removeJob', { key, job: id ?? job.entry }, { query })
       return removed ? `Removed ${labelOf(job)}.` : MOVED_ON
     },

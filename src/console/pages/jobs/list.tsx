@@ -1,55 +1,94 @@
 // A page of the jobs with one state.
 
 import type { VNode } from 'preact'
+import type { Query, Result } from '../../../api/operations.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue, Listed } from '../../../api/schemas/jobs.ts'
 import { Empty, Loaded, Missing } from '../../parts/layout.tsx'
 import { Name } from '../../parts/name.tsx'
 import { Pager, usePaging } from '../../parts/pager.tsx'
 import { type Column, figure, Table } from '../../parts/table.tsx'
+import { call } from '../../state/request.ts'
 import { useResource } from '../../state/resource.ts'
 import { short } from '../../text/bytes.ts'
 import { count, duration, moment } from '../../text/format.ts'
 import { headlineOf } from './failure.tsx'
+import { FilterBoxes, MatchingTools, useFilter } from './filter.tsx'
 import { JobTools, jobPath, ruleOf } from './job.tsx'
 
 const PAGE_SIZE = 15
-/** A page of finished jobs scans keys. */
-const DONE_EVERY_MS = 30_000
+/** A page of finished jobs scans keys, and one with a filter scans jobs. */
+const SCAN_EVERY_MS = 30_000
+/** A request looks at a bounded number of jobs, so a page with a filter may take many. */
+const REQUESTS_MAX = 50
 
 type Props = { queue: Bytes; of: JobQueue; state: Listed; group?: string }
+
+async function search(
+  key: Bytes,
+  query: Query<'listJobs'>,
+  signal: AbortSignal,
+): Promise<Result<'listJobs'>> {
+  let page = await call('listJobs', { key }, { query, signal })
+  for (let left = REQUESTS_MAX; left > 1 && page.next !== null; left -= 1) {
+    const rest = { ...query, after: page.next, count: PAGE_SIZE - page.jobs.length }
+    if (rest.count <= 0) break
+    const { jobs, next, missing } = await call('listJobs', { key }, { query: rest, signal })
+    page = {
+      next,
+      jobs: [...page.jobs, ...jobs],
+      missing: [...new Set([...page.missing, ...missing])],
+    }
+  }
+  return page
+}
 
 export function JobList({ queue, of, state, group = 'workers' }: Props): VNode {
   // A cluster that cannot count the dead jobs of further groups cannot list the newest first either.
   const newestFirst = of.deadOfGroups !== null && (state === 'dead' || state === 'done')
-  const paging = usePaging(`${state} ${newestFirst} ${group}`)
+  const filter = useFilter()
+  const paging = usePaging(JSON.stringify([state, newestFirst, group, filter]))
   const query = {
-    ...{ state, group, newestFirst },
+    ...{ state, group, newestFirst, ...filter },
     count: PAGE_SIZE,
     allowPartial: true,
     ...(paging.cursor !== null && { after: paging.cursor }),
   }
-  const pace = state === 'done' && { everyMs: DONE_EVERY_MS }
-  const page = useResource('listJobs', { key: queue }, { query, ...pace })
+  const pace = (state === 'done' || filter !== null) && { everyMs: SCAN_EVERY_MS }
+  const searching = filter && {
+    load: (_: unknown, signal: AbortSignal) => search(queue, query, signal),
+  }
+  const page = useResource('listJobs', { key: queue }, { query, ...pace, ...searching })
   const none = state === 'schedules' ? 'There are no schedules' : `No ${state} jobs were found`
-  const empty = (
-    <Empty title={none}>{state === 'done' && 'Only jobs with an id are remembered.'}</Empty>
-  )
+  const empty =
+    filter === null ? (
+      <Empty title={none}>{state === 'done' && 'Only jobs with an id are remembered.'}</Empty>
+    ) : (
+      <Empty title={page.data?.next ? 'Nothing matches so far' : 'Nothing matches the filter'}>
+        {page.data?.next && 'The search goes on with the next page.'}
+      </Empty>
+    )
   return (
-    <Loaded of={page}>
-      {({ jobs, next, missing }) => (
-        <>
-          <Missing nodes={missing.filter(name => !of.missing.includes(name))} />
-          <Table<Job>
-            rows={jobs}
-            keyOf={({ entry }) => entry}
-            empty={empty}
-            columns={columnsOf(queue, of, jobs)}
-          />
-          <Pager paging={paging} next={next} />
-        </>
-      )}
-    </Loaded>
+    <>
+      <div class="heading">
+        <FilterBoxes />
+        {filter && <MatchingTools {...{ queue, state, group, filter }} may={of.may} />}
+      </div>
+      <Loaded of={page}>
+        {({ jobs, next, missing }) => (
+          <>
+            <Missing nodes={missing.filter(name => !of.missing.includes(name))} />
+            <Table<Job>
+              rows={jobs}
+              keyOf={({ entry }) => entry}
+              empty={empty}
+              columns={columnsOf(queue, of, jobs)}
+            />
+            <Pager paging={paging} next={next} />
+          </>
+        )}
+      </Loaded>
+    </>
   )
 }
 
@@ -87,6 +126,7 @@ function columnsOf(queue: Bytes, { may }: JobQueue, jobs: readonly Job[]): (Colu
         </span>
       ),
     },
+    has('tenant') && { title: 'Tenant', cell: ({ tenant }) => tenant && <Name of={tenant} /> },
     ...texts,
     has('worker') && {
       title: 'Worker',

@@ -7,7 +7,7 @@ import { type Action, ActionButton, confirmedName } from '../../parts/action.tsx
 import { Field } from '../../parts/field.tsx'
 import { call } from '../../state/request.ts'
 import { go, streamPath } from '../../state/route.ts'
-import { shortName } from '../../text/bytes.ts'
+import { shortName, visible } from '../../text/bytes.ts'
 import { counted, entries, exactDuration, moment, parsePosition } from '../../text/format.ts'
 
 const TIME_FORMS = '0 for the beginning, a time such as 14:30, or an age such as 5 min'
@@ -106,6 +106,7 @@ export function addJob(key: Bytes): Action {
     fields: (
       <>
         <Field name="data" label="Data" placeholder='{"to": "ann"}' hint="JSON." isRequired />
+        <Field name="tenant" label="Tenant" hint="Tenants take turns, and each has its own ids." />
         <Field name="order" label="Order" hint="Jobs with the same value run one at a time." />
         <Field
           name="job"
@@ -120,6 +121,7 @@ export function addJob(key: Bytes): Action {
     run: async answers => {
       const job = {
         data: answers.text('data'),
+        tenant: answers.raw('tenant') || undefined,
         order: answers.raw('order') || undefined,
         id: answers.raw('job') || undefined,
         delayMs: answers.duration('delay') || undefined,
@@ -128,9 +130,10 @@ export function addJob(key: Bytes): Action {
       }
       const [added] = (await call('addJobs', { key }, { body: { jobs: [job] } })).jobs
       if (added?.duplicate) return 'Not added: the queue remembers this id.'
+      const entry = visible(added?.entry ?? '')
       return added?.replaced
-        ? `Replaced the delayed job, which is now ${added.entry}.`
-        : `Added the job ${added?.entry}.`
+        ? `Replaced the delayed job, which is now ${entry}.`
+        : `Added the job ${entry}.`
     },
   }
 }

@@ -12,13 +12,15 @@ import { pathWith, route } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
 import { count, exactDuration } from '../../text/format.ts'
 import { DeadJobs, deadCountOf } from './dead.tsx'
+import { parametersOf, TenantBox, useFilter } from './filter.tsx'
 import { Ids } from './ids.tsx'
 import { JobDetail } from './job.tsx'
 import { JobList } from './list.tsx'
 import { Partitions } from './partitions.tsx'
 import { setPaused } from './queue-actions.tsx'
+import { setQueueLimits, Tenants } from './tenants.tsx'
 
-const ENTRY = /^(?:later:|dead:)?\d{1,19}-\d{1,19}(?:@\d\d?)?$/
+const ENTRY = /^(?:later:|dead:|tenant:.+:)?\d{1,19}-\d{1,19}(@\d\d?)?$/s
 const TITLES: Readonly<Record<Listed, string>> = {
   running: 'Running',
   waiting: 'Waiting',
@@ -74,7 +76,13 @@ function IfJobs(props: {
 function noteOf(settings: JobQueue['settings']): string {
   if (settings === null) return 'no worker has started yet'
   if (settings.paused) return 'paused'
-  return settings.timeoutMs > 0 ? `time limit ${exactDuration(settings.timeoutMs)}` : ''
+  const { timeoutMs, maxRunning } = settings
+  return [
+    timeoutMs > 0 && `time limit ${exactDuration(timeoutMs)}`,
+    maxRunning > 0 && `at most ${count(maxRunning)} running`,
+  ]
+    .filter(Boolean)
+    .join(', ')
 }
 
 type Props = { queue: Bytes; of: JobQueue; first: Listed }
@@ -87,7 +95,9 @@ export function JobSections({ queue, of, first }: Props): VNode {
   const [usual] = useState(first)
   const listed = LISTS.find(list => list === parameters.get('state')) ?? usual
   const id = useSearch()
-  const isEntry = ENTRY.test(id) && id.includes('@') === partitions.length > 0
+  const filter = useFilter()
+  const entry = ENTRY.exec(id)
+  const isEntry = entry !== null && (entry[1] !== undefined) === partitions.length > 0
   const tools = (
     <>
       <ActionButton
@@ -96,12 +106,18 @@ export function JobSections({ queue, of, first }: Props): VNode {
       >
         {settings?.paused ? 'Resume' : 'Pause'}
       </ActionButton>
+      <ActionButton
+        may={may.includes('configureJobQueue')}
+        action={() => setQueueLimits(queue, of)}
+      >
+        Limits
+      </ActionButton>
       {may.includes('getJob') && <SearchBox label="Find a job by its id" />}
       <div class="tools switch wrapping">
         {LISTS.map(list => (
           <a
             key={list}
-            href={`#/${pathWith(path, { state: list, partitions: parameters.get('partitions') })}`}
+            href={`#/${pathWith(path, { state: list, partitions: parameters.get('partitions'), ...parametersOf(filter) })}`}
             aria-current={id === '' && list === listed}
           >
             {TITLES[list]}{' '}
@@ -113,15 +129,22 @@ export function JobSections({ queue, of, first }: Props): VNode {
       </div>
     </>
   )
-  const sought = { id, entry: isEntry ? id : null, group: parameters.get('group') }
+  const sought = {
+    id,
+    entry: isEntry ? id : null,
+    tenant: filter?.tenant ?? null,
+    group: parameters.get('group'),
+  }
   return (
     <>
       <Section title="Jobs" note={noteOf(settings)} tools={tools}>
         <Missing nodes={missing} />
+        {id !== '' && <TenantBox />}
         {id !== '' && <JobDetail queue={queue} may={may} sought={sought} />}
         {id === '' && listed === 'dead' && <DeadJobs queue={queue} of={of} />}
         {id === '' && listed !== 'dead' && <JobList queue={queue} of={of} state={listed} />}
       </Section>
+      {may.includes('listTenants') && <Tenants queue={queue} of={of} />}
       <Ids queue={queue} of={of} />
       {partitions.length > 0 && <Partitions partitions={partitions} />}
     </>
