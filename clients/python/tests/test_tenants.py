@@ -2,7 +2,7 @@
 
 import asyncio
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -88,7 +88,7 @@ def test_a_tenant_tells_its_limits_and_its_pause(client: Client, name: str) -> N
 def test_a_mistake_removes_nothing(client: Client, name: str) -> None:
     queue: Any = client.queue(name)
     added = queue.add_one(1, id="x", tenant="a")
-    for text, call in {
+    mistakes: dict[str, Callable[[], object]] = {
         "tenant must not be empty": lambda: queue.add(1, tenant=""),
         "belongs to the tenant 'a', not to 'b'": lambda: queue.remove(added, tenant="b"),
         "tenant must be str or bytes, not NoneType": lambda: queue.remove_all("waiting", tenant=None),
@@ -97,7 +97,8 @@ def test_a_mistake_removes_nothing(client: Client, name: str) -> None:
         "give it to configure_tenant": lambda: queue.configure(tenants={"paused_for": 1}),
         "'max_running': give it to configure": lambda: queue.work(print, max_running=1),
         "'tenants': give it to configure": lambda: queue.work(print, tenants={}),
-    }.items():
+    }
+    for text, call in mistakes.items():
         with pytest.raises((TypeError, ValueError), match=text):
             call()
     assert queue.describe().counts["waiting"] == 1

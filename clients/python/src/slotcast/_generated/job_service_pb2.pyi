@@ -198,12 +198,14 @@ class JobServiceListTenantsRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., group: _Optional[str] = ...) -> None: ...
 
 class JobServiceListTenantsResponse(_message.Message):
-    __slots__ = ("tenants", "next_page_token")
+    __slots__ = ("tenants", "next_page_token", "incomplete")
     TENANTS_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
     tenants: _containers.RepeatedCompositeFieldContainer[_job_pb2.TenantStatus]
     next_page_token: str
-    def __init__(self, tenants: _Optional[_Iterable[_Union[_job_pb2.TenantStatus, _Mapping]]] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+    incomplete: bool
+    def __init__(self, tenants: _Optional[_Iterable[_Union[_job_pb2.TenantStatus, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., incomplete: bool = ...) -> None: ...
 
 class JobServiceRetryMatchingRequest(_message.Message):
     __slots__ = ("queue", "state", "filter", "group", "page_token")
