@@ -2,7 +2,7 @@
 //
 // A stream is `sending` while its shipment is slow, and `held` after a failure, when only its first row is tried. It
 // is then `behind`, as is a queue with a backlog. A second cursor reads the streams that are behind, until it has
-// caught up. The jobs of one tenant, or else of one ordering key, go to one stream, so they keep their order through all of this.
+// caught up. The jobs of one tenant, or else of one ordering key, go to one stream, so they keep their order.
 
 import { crc32 } from 'node:zlib'
 import type { Ms } from '../base/types.ts'

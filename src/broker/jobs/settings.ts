@@ -1,4 +1,4 @@
-// Checks the names of a queue and a tenant and the number of partitions, and whether the cluster's version allows a call.
+// Checks the names of queues and tenants, numbers of partitions, and whether the cluster's version allows a call.
 
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
 import { type Level, PARTITIONS_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'

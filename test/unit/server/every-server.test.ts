@@ -107,6 +107,7 @@ const VALUES: Readonly<Record<string, JsonValue | null>> = {
   settings: { timeout: '1' },
   'GroupServiceConfigureRequest.settings': { lease: '1s' },
   'JobServiceConfigureRequest.settings': { lease: '1s' },
+  'JobServiceConfigureTenantRequest.settings': { weight: 2 },
   held: null,
   outcomes: null,
   done: null,

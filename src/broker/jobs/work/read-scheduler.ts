@@ -1,5 +1,6 @@
 // Decides which streams a worker reads next: earlier queues first, and the partitions of a queue in turn. With
-// tenants, free places go to the partitions of which the worker holds the fewest jobs, or slow jobs would take them all.
+// tenants, free places go to the partitions of which the worker holds the fewest jobs, so that slow jobs cannot take
+// them all.
 //
 // Each read reserves capacity of the worker, so it never leases more than its concurrency.
 
