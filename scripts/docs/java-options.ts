@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { FURTHER_FIELDS_MAX } from '../../src/base/job-options.ts'
 import { limits } from '../../src/base/limits.ts'
 import { PARTITIONS_MAX } from '../../src/base/partitions.ts'
+import { TENANT_BYTES_MAX } from '../../src/machine/stream/tenants/tenant-name.ts'
 import { optionsIn, ownFieldsOf } from './job-options.ts'
 
 type Row = ReturnType<typeof optionsIn>[number]
@@ -125,6 +126,7 @@ public abstract class EntryOptions {
   static final int FURTHER_FIELDS_MAX = ${FURTHER_FIELDS_MAX};
   static final long DURATION_MS_MAX = ${limits.durationMsMax}L;
   static final int PARTITIONS_MAX = ${PARTITIONS_MAX};
+  static final int TENANT_BYTES_MAX = ${TENANT_BYTES_MAX};
   static final Set<String> OWN_FIELDS = Set.of(
 ${ownFields.join(',\n')});
 

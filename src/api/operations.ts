@@ -92,12 +92,26 @@ export const OPERATIONS = {
 
   getJobQueue: { params: key, query: jobs.QueueQuery, response: jobs.JobQueue },
   configureJobQueue: { params: key, body: jobs.QueueChange, response: Empty },
+  configureTenant: { params: key, body: jobs.TenantChange, response: Empty },
+  listTenants: { params: key, query: jobs.TenantsQuery, response: jobs.TenantPage },
   deleteJobQueue: { params: key, response: Deleted },
   retryDeadJobs: {
     params: key,
     query: jobs.RetryDeadQuery,
     body: jobs.RetryDead,
     response: jobs.RetriedDead,
+  },
+  retryMatchingJobs: {
+    params: key,
+    query: jobs.RetryDeadQuery,
+    body: jobs.Matching,
+    response: jobs.RetriedDead,
+  },
+  removeMatchingJobs: {
+    params: key,
+    query: jobs.RetryDeadQuery,
+    body: jobs.Matching,
+    response: jobs.RemovedMatching,
   },
   shortenJobIds: { params: key, body: jobs.ShortenIds, response: Empty },
   listJobs: { params: key, query: jobs.JobsQuery, response: jobs.JobPage },

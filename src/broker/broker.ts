@@ -169,8 +169,8 @@ export class Broker {
     const users = new Users({ ...ports, store: ports.users, commands: index.acl, settings })
     this.#users = users
     this.forwarder = new Forwarder({ ...ports, faults, index, router, users, broker: this })
-    this.jobs = this.#makeJobs(ports)
     const audit = new Audit(clock, logger)
+    this.jobs = this.#makeJobs(ports, audit)
     const logins = new Logins(clock, metrics, users, aclLog, audit, this.#wake)
     const throttle = this.#throttle(ports, users, logins, maps.byId)
     const rights = new Rights(clock, metrics, users, aclLog, this.#describe)
@@ -241,13 +241,14 @@ export class Broker {
     }
   }
 
-  #makeJobs(ports: BrokerPorts): JobService {
+  #makeJobs(ports: BrokerPorts, audit: Audit): JobService {
     const { faults, forwarder } = this
     return new JobService({
       ...ports,
       faults,
       forwarder,
       managedGroup: this.managedGroup.bind(this),
+      audit: audit.changed.bind(audit),
       ownerOf: slot => this.#router.ownerOf(slot),
       denial: ({ account, address }, words) =>
         this.access.refusal(account, words, `addr=${address}`),

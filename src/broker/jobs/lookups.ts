@@ -9,13 +9,14 @@ import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
+import type { Listed } from '../../machine/stream/jobs/filter.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
-import type { Listed } from '../../machine/stream/jobs/listing.ts'
 import { TENANT_BYTES_MAX } from '../../machine/stream/tenants/tenant-name.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type Done, isFailover, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { failureAmong, inAll, inEach } from './fan-out.ts'
+import { type Filter, filterWords, groupWords, streamsFor } from './filters.ts'
 import type { Layout } from './layout.ts'
 import { mergeNewestFirst } from './newest-first.ts'
 import type { MissingPartition, Outage } from './outage.ts'
@@ -52,6 +53,7 @@ export type PageRequest = {
   readonly pageToken?: string | undefined
   readonly allowPartial?: boolean | undefined
   readonly newestFirst?: boolean | undefined
+  readonly filter?: Filter | undefined
 }
 export type JobList = {
   readonly jobs: readonly JobInfo[]
@@ -92,7 +94,7 @@ export class Lookups {
   /** @param group whose view of the jobs counts; '': `workers` */
   constructor(commands: JobCommands, layout: Layout, group = '') {
     this.#group = group || WORKERS
-    this.#ofGroup = this.#group === WORKERS ? [] : ['GROUP', group]
+    this.#ofGroup = groupWords(group)
     this.#commands = commands
     this.#layout = layout
   }
@@ -230,7 +232,14 @@ export class Lookups {
     const read = (index: number, cursor: string, count: number, end: Done<Reply>): void =>
       this.#readPage(request, outage, index, [cursor, String(count), 'NEWEST'], end)
     mergeNewestFirst(
-      { layout, size: pageSize || PAGE_JOBS_DEFAULT, token, allowPartial, read },
+      {
+        layout,
+        size: pageSize || PAGE_JOBS_DEFAULT,
+        token,
+        allowPartial,
+        read,
+        ...streamsFor(layout, request.filter),
+      },
       onSuccess(done, ({ jobs, nextPageToken, missing }) =>
         done({
           jobs: jobs.map(({ index, job }) => this.#jobIn(index, job) as JobInfo),
@@ -246,14 +255,14 @@ export class Lookups {
 
   /** @param page the words of XJOB LIST from its cursor on */
   #readPage(
-    { listed, allowPartial }: PageRequest,
+    { listed, allowPartial, filter }: PageRequest,
     outage: Outage,
     index: number,
     page: readonly string[],
     done: Done<Reply>,
   ): void {
     const key = this.#layout.keys[index] as string
-    const words = ['XJOB', 'LIST', key, listed, ...page, ...this.#ofGroup]
+    const words = ['XJOB', 'LIST', key, listed, ...page, ...filterWords(filter), ...this.#ofGroup]
     if (allowPartial) outage.read(key, words, done)
     else this.#commands.persist(words, reply => done(outage.named(key, reply)))
   }
@@ -264,10 +273,11 @@ export class Lookups {
     const size = pageSize || PAGE_JOBS_DEFAULT
     const jobs: JobInfo[] = []
     const missing: MissingPartition[] = []
+    const { first, end } = streamsFor(layout, request.filter)
     let bytes = 0
     let reads = 0
     const read = (index: number, cursor: string): void => {
-      const key = layout.keys[index]
+      const key = index < end ? layout.keys[index] : undefined
       const isFull = jobs.length >= size || bytes >= PAGE_BYTES_MIN || reads >= PAGE_READS_MAX
       reads += 1
       if (key === undefined) done({ jobs, nextPageToken: '', missing })
@@ -289,7 +299,7 @@ export class Lookups {
         read(index + 1, '0')
       } else done(reply)
     }
-    if (!pageToken) read(0, '0')
+    if (!pageToken) read(first, '0')
     else this.#atEntry({ by: 'entry', name: pageToken }, done, (i, { name }) => read(i, name))
   }
 

@@ -4,6 +4,8 @@ import type { Cancel } from '../../../broker/forwarding/port.ts'
 import { type AddedJob, BATCH_JOBS_MAX } from '../../../broker/jobs/adding.ts'
 import type { JobCaller } from '../../../broker/jobs/commands.ts'
 import type { Done, JobList, OfJob, Redriven } from '../../../broker/jobs/job-service.ts'
+import type { Matched, MatchRequest } from '../../../broker/jobs/matching.ts'
+import type { TenantList } from '../../../broker/jobs/tenant-list.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import type * as wire from '../../../gen/slotcast/v1/job_service.ts'
 import { isError } from '../../../machine/command.ts'
@@ -19,6 +21,7 @@ import {
   msOf,
   newJobOf,
   settingsOf,
+  tenantMessageOf,
   tenantSettingsOf,
 } from './messages.ts'
 
@@ -103,6 +106,29 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
       removed => ({ removed }),
     ),
     ...queueHandlers({ jobs }),
+    ...findingHandlers({ jobs }),
+  }
+}
+
+function findingHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
+  const matching = (action: MatchRequest['action']): object =>
+    unary(
+      (caller, request: wire.JobServiceRetryMatchingRequest, done: Done<Matched>) => {
+        const [state, filter] = [JOB_STATES[request.state - 1], request.filter]
+        return state === undefined || filter === undefined
+          ? 'a state and a filter are required. An empty filter fits all jobs'
+          : jobs.changeMatching(caller, { ...request, action, state, filter }, done)
+      },
+      page => page,
+    )
+  return {
+    listTenants: unary(
+      (caller, request: wire.JobServiceListTenantsRequest, done: Done<TenantList>) =>
+        jobs.listTenants(caller, request, done),
+      page => ({ ...page, tenants: page.tenants.map(tenantMessageOf) }),
+    ),
+    retryMatching: matching('RETRY'),
+    removeMatching: matching('REMOVE'),
   }
 }
 

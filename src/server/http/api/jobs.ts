@@ -11,6 +11,8 @@ import type {
   QueueDescription,
   Redriven,
 } from '../../../broker/jobs/job-service.ts'
+import type { Matched, MatchRequest } from '../../../broker/jobs/matching.ts'
+import { COUNTING_MS, type TenantList } from '../../../broker/jobs/tenant-list.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import { isError } from '../../../machine/command.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
@@ -34,7 +36,7 @@ export function utf8(name: Bytes): string {
 }
 
 function namedJob({ params, query }: Pick<ApiCall<'getJob'>, 'params' | 'query'>): OfJob {
-  return { queue: utf8(params.key), by: query.by, group: query.group, name: utf8(params.job) }
+  return { queue: utf8(params.key), ...query, name: utf8(params.job) }
 }
 
 function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
@@ -43,6 +45,7 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
     value?.length ? bytesOf(cut(value, bytesMax)) : null
   return {
     id: job.id || null,
+    tenant: job.tenant || null,
     entry: job.entry,
     state: job.state,
     data: json(job.data),
@@ -71,14 +74,25 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
   }
 }
 
+type Rate = { count: number; perMs: Ms } | null
+
+function rateIn([count, perMs]: readonly [number, Ms]): Rate {
+  return count === 0 ? null : { count, perMs }
+}
+
+function pairOf(rate: Rate | undefined): QueueSettings['rate'] {
+  return rate === null ? [0, 0] : rate && [rate.count, rate.perMs]
+}
+
 function settingsIn({ settings }: QueueDescription): JobQueue['settings'] {
   if (settings === null) return null
-  const { backoffMs, rate, ...same } = settings
+  const { backoffMs, rate, tenants, ...same } = settings
   return {
     ...same,
     groups: [...same.groups],
     backoff: { minMs: backoffMs[0], maxMs: backoffMs[1] },
-    rate: rate[0] === 0 ? null : { count: rate[0], perMs: rate[1] },
+    rate: rateIn(rate),
+    tenants: { ...tenants, rate: rateIn(tenants.rate) },
   }
 }
 
@@ -87,11 +101,12 @@ export async function configureQueue(
   key: Bytes,
   change: ApiCall<'configureJobQueue'>['body'],
 ): Promise<void> {
-  const { backoff, rate, partitions, ...same } = change
+  const { backoff, rate, partitions, tenants, ...same } = change
   const settings: QueueSettings = {
     ...same,
     backoffMs: backoff && [backoff.minMs, backoff.maxMs],
-    rate: rate === null ? [0, 0] : rate && [rate.count, rate.perMs],
+    rate: pairOf(rate),
+    tenants: tenants && { ...tenants, rate: pairOf(tenants.rate) },
   }
   const request = { queue: utf8(key), settings, partitions }
   await commands.changeJobs<null>((jobs, caller, done) => jobs.configure(caller, request, done))
@@ -110,6 +125,21 @@ export async function deleteQueue(
     DELETE_MS,
   )
   return { deleted: Number(isDeleted) }
+}
+
+function changeMatching(
+  action: MatchRequest['action'],
+  {
+    commands,
+    params,
+    query,
+    body: { after, ...body },
+  }: Pick<ApiCall<'removeMatchingJobs'>, 'commands' | 'params' | 'query' | 'body'>,
+): Promise<Matched> {
+  const request = { ...query, ...body, action, queue: utf8(params.key), pageToken: after }
+  return commands.changeJobs<Matched>((jobs, caller, done) =>
+    jobs.changeMatching(caller, request, done),
+  )
 }
 
 export const jobHandlers = {
@@ -140,6 +170,16 @@ export const jobHandlers = {
     return {}
   },
 
+  async configureTenant({ commands, params, body: { tenant, ...change } }) {
+    if (Object.keys(change).length === 0) throw new HttpFault(400, 'the body names no setting')
+    const settings = { ...change, rate: pairOf(change.rate) }
+    const request = { queue: utf8(params.key), tenant, settings }
+    await commands.changeJobs<null>((jobs, caller, done) =>
+      jobs.configureTenant(caller, request, done),
+    )
+    return {}
+  },
+
   deleteJobQueue: ({ commands, params }) => deleteQueue(commands, params.key),
 
   async shortenJobIds({ commands, params, body }) {
@@ -159,14 +199,40 @@ export const jobHandlers = {
     return { retried: count, next: nextPageToken || null }
   },
 
+  async retryMatchingJobs(call) {
+    const { count, nextPageToken } = await changeMatching('RETRY', call)
+    return { retried: count, next: nextPageToken || null }
+  },
+
+  async removeMatchingJobs(call) {
+    const { count, nextPageToken } = await changeMatching('REMOVE', call)
+    return { removed: count, next: nextPageToken || null }
+  },
+
+  async listTenants({ commands, params, query: { count, after, group } }) {
+    const request = { queue: utf8(params.key), pageSize: count, pageToken: after, group }
+    const { tenants, nextPageToken, incomplete } = await commands.readJobs<TenantList>(
+      (jobs, caller, done) => jobs.listTenants(caller, request, done),
+      COUNTING_MS,
+    )
+    return {
+      tenants: tenants.map(({ settings: { rate, pausedForMs, ...same }, ...tenant }) => ({
+        ...tenant,
+        settings: { ...same, rate: rateIn(rate), pausedForMs: pausedForMs || null },
+      })),
+      next: nextPageToken || null,
+      incomplete,
+    }
+  },
+
   async listJobs({ commands, params, query }) {
-    const { state, count, after, group, newestFirst, allowPartial } = query
+    const { state, count, after, group, newestFirst, allowPartial, ...filter } = query
     const listed = state === 'schedules' ? 'recurring' : state
     const request = { queue: utf8(params.key), listed, pageSize: count, pageToken: after } as const
     // The broker tells soon which shards are down only if it may go on without them.
     const page = await commands.readJobs<JobList>(
       (jobs, caller, done) =>
-        jobs.list(caller, { ...request, group, newestFirst, allowPartial: true }, done),
+        jobs.list(caller, { ...request, group, newestFirst, filter, allowPartial: true }, done),
       PARTIAL_MS,
     )
     return {
@@ -199,8 +265,8 @@ export const jobHandlers = {
       .readJobs<JobInfo | null>((jobs, caller, done) => jobs.get(caller, namedJob(call), done))
       .then(jobOf),
 
-  async waitForJob({ commands, params, query: { timeoutMs } }) {
-    const request = { queue: utf8(params.key), id: utf8(params.job), timeoutMs }
+  async waitForJob({ commands, params, query: { timeoutMs, tenant } }) {
+    const request = { queue: utf8(params.key), id: utf8(params.job), tenant, timeoutMs }
     return commands
       .readJobs<JobInfo | null>((jobs, caller, done) => jobs.wait(caller, request, done), timeoutMs)
       .then(jobOf)

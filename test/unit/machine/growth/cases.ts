@@ -119,6 +119,7 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
     () => ['XJOB', 'RETRY', 'q', 'ENTRY', '5-0'],
     () => ['XJOB', 'RETRY', 'q', 'ID', 'a', 'GROUP', 'g'],
   ],
+  'xjob|tenants': [() => ['XJOB', 'TENANTS', 'q', '0', '5']],
   'xjob|wait': [() => ['XJOB', 'WAIT', 'q', 'a', '1']],
   'xinfo|settings': [() => ['XINFO', 'SETTINGS', 'q', 'g'], () => ['XINFO', 'SETTINGS', 'q']],
   'xinfo|help': [() => ['XINFO', 'HELP']],
