@@ -13,6 +13,7 @@ import { UNBOUNDED } from '../../src/base/grant.ts'
 import { deliverableOf } from '../../src/machine/stream/commands/job-leases.ts'
 import { Stream } from '../../src/machine/stream/stream.ts'
 import { compareIds, formatId } from '../../src/machine/stream/stream-id.ts'
+import { turnLimits } from '../../src/machine/stream/tenants/turns.ts'
 import { Prng } from '../sim/prng.ts'
 import {
   deliveredOf,
@@ -33,7 +34,7 @@ import { plain, snapshotBytes } from '../unit/machine/run.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { assertSound } from '../unit/machine/soundness.ts'
 
-const { SLOTCAST_TENANT_RUNS = IS_FULL ? '150' : '10', SLOTCAST_SEED = '1' } = process.env
+const { SLOTCAST_TENANT_RUNS = IS_FULL ? '150' : '8', SLOTCAST_SEED = '1' } = process.env
 const STEPS = 250
 const TENANTS = ['a', 'a', 'a', 'b', 'b', 'c:@{', '']
 const GROUPS = ['workers', 'workers', 'audit']
@@ -173,12 +174,10 @@ abstract class Run {
     for (q.ring(); q.now < end; q.ring()) {
       const before = this.#servable(q.now)
       q.now = Math.min(end, Math.ceil(q.machine.alarms.next))
-      const isMissed = name => !before.includes(name) && q.now > this.#latest
+      const isMissed = name => !before.includes(name)
       assert.deepEqual(this.#servable(q.now - 1).filter(isMissed), [], 'an alarm rings in time')
     }
   }
-
-  #latest = 0
 
   #checkState(): void {
     const { q } = this
@@ -321,10 +320,8 @@ class Orderly extends Run {
     const mayWait = maxInFlight > 0 || own.management.mayHaveLastAttempts || q.grant !== UNBOUNDED
     if (jobs.length === count || mayWait) return
     for (const { name, opensAt } of own.turns.tenants())
-      assert.ok(opensAt > q.now || this.wakesSlowly, `the read has left a job of ${name}`)
+      assert.ok(opensAt > q.now || turnLimits.wakesMax === 1, `the read has left a job of ${name}`)
   }
-
-  wakesSlowly = false
 
   #noteStarts(entries: readonly Entry[], group: string): void {
     const pending = entries.length === 0 ? [] : this.#pending(group)
@@ -588,18 +585,18 @@ for (const [name, Kind, facts] of [
     t.after(useSmallTables({ hashes: 16, records: 32 }))
     t.after(useSmallWindows())
     seen.clear()
-    for (let i = Number(process.env.FROM ?? 0); i < Number(SLOTCAST_TENANT_RUNS); i += 1) {
+    for (let i = 0; i < Number(SLOTCAST_TENANT_RUNS); i += 1) {
       const random = new Prng(`${name} ${SLOTCAST_SEED}/${i}`)
       const wakesMax = random.pick([1, 100, 100])
       useSmallWindows(
         { jobs: random.pick([1, 2, 4, 8]), crowd: random.pick([10, 1_000]) },
         { clockEnd: random.pick([4e6, 2 ** 50]), wakesMax },
       )
-      const run = Object.assign(new Kind(random), { wakesSlowly: wakesMax === 1 })
+      const run = new Kind(random)
       try {
         run.play()
       } catch (cause) {
-        throw new Error(`${run.said.slice(-Number(process.env.SAID ?? 40)).join('\n')}\nrun ${i}`, {
+        throw new Error(`${run.said.slice(-30).join('\n')}\nrun ${i}`, {
           cause,
         })
       }

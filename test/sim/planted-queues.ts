@@ -340,8 +340,8 @@ export const queueBugs: readonly Planted[] = [
     edits: [
       {
         file: `${TENANTS}/turns.ts`,
-        from: 'a.rank - b.rank || a.turn - b.turn || a.since - b.since',
-        to: 'a.number - b.number',
+        from: 'if (a.rank !== b.rank) return a.rank < b.rank',
+        to: 'if (a !== b) return a.number < b.number',
       },
     ],
     caughtBy: { ...MODEL, seeds: '1..500' },

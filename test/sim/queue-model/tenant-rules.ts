@@ -43,7 +43,9 @@ function limitIn<T>(queue: QueueHistory, tenant: string, name: keyof Limits, spa
     call => call.settings?.tenants?.[name],
     span,
   )
-  return own.flatMap(value => (value === undefined ? defaults : [value])).map(
+  // A tenant that was resumed may follow the queue's default again.
+  const either = (value: unknown): unknown[] => (value === false ? [false, ...defaults] : [value])
+  return own.flatMap(value => (value === undefined ? defaults : either(value))).map(
     value => (value ?? DEFAULTS[name]) as T,
   )
 }

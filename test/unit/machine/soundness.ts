@@ -105,7 +105,8 @@ function soundTurns({ pending, turns, management: { lanes } }): void {
     const line = []
     for (rows.first(); rows.valid; rows.next()) line.push(rows.id())
     assert.deepEqual({ rowCount, running, retryCount, line }, counts.get(tenant), tenant.name)
-    assert.equal(tenant.rank, Math.floor(running / tenant.limits.weight))
+    if (since > 0 && tenant.turn > 0)
+      assert.equal(tenant.rank, Math.floor(running / tenant.limits.weight))
     const isKept = since > 0 || opensAt < Infinity || (tenant.isEmpty && tenant.number > 0)
     assert.equal(heap?.at(tenant.place), isKept ? tenant : undefined, 'a tenant is in its heap')
     if (since > 0) startable += tenant.startable

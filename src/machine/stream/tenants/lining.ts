@@ -34,7 +34,7 @@ export function enterLine(
   const hash =
     order === null || name === ''
       ? order
-      : (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], name)) >>> 0
+      : halfSipOfText(lanes.secret[0] ^ order, lanes.secret[1], name) >>> 0
   const state = hash === null || lanes.headOf(hash) === null ? 'ready' : 'held'
   if (lanes.add(id, hash, state, tenant.number)) group.references?.note(id, group.number)
   return state

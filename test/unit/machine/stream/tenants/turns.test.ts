@@ -163,6 +163,12 @@ test('an ordering key belongs to its tenant', () => {
   assert.deepEqual(tenantsIn(q.take(9)), ['a', 'b'])
 })
 
+test('tenants whose ordering keys are the names of tenants do not wait for each other', () => {
+  const q = new TenantQueue().define()
+  for (const tenant of ['a', 'b']) for (const order of ['a', 'b']) q.add(tenant, `order ${order}`)
+  assert.equal(q.take(9).length, 4)
+})
+
 test('a queue without tenants keeps its series and its state, also with fields of such names', () => {
   const [before, now] = [SHARED_QUEUES_LEVEL, TENANTS_LEVEL].map(level => {
     const q = Object.assign(new TenantQueue(), { level }).define()
