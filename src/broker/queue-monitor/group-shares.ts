@@ -77,7 +77,7 @@ export const GROUP_KIND: ShareKind<GroupShare> = {
 
 function shareOf(row: TrackedGroup, member: Located, { now, context }: PartContext): GroupShare {
   const { queue, index, count, key, tracker } = member
-  const { lag, openLag, lagChanges, group, unattended, waitingSince } = row
+  const { lag, openLag, startableLag, lagChanges, group, unattended, waitingSince } = row
   const summary = summaryOf(row, now)
   const isBehind = summary.state === 'behind'
   const problems: Omit<GroupProblem, 'rank'>[] = row.problems.filter(
@@ -99,7 +99,11 @@ function shareOf(row: TrackedGroup, member: Located, { now, context }: PartConte
     isAttended: row.isAttended(now, context.settings.stuckAfter),
     slowJobMs: group.slowJobMs,
     // Jobs that wait for an earlier one with their key do not make a group behind.
-    lag: { index, sum: openLag, peak: isBehind ? openLag : Math.min(openLag, group.passedCount) },
+    lag: {
+      index,
+      sum: openLag,
+      peak: isBehind ? startableLag : Math.min(startableLag, group.passedCount),
+    },
     writes: { index, sum: rate, peak: Math.min(rate, flow?.stepRate ?? 0) },
   }
 }

@@ -125,8 +125,8 @@ const OF_GROUPS: readonly Family<GroupSample>[] = [
   ['tenants_paused', 'Paused tenants that have such jobs.', ({ row }) => row.tenants?.paused],
   [
     'limited',
-    'The part of the lag whose tenants are paused, or at their rate or concurrency.',
-    ({ row }) => (row.tenants === null ? undefined : row.lag - row.openLag),
+    'The part of the lag that the pause, rate or concurrency of tenants keeps from starting now.',
+    ({ row }) => (row.tenants === null ? undefined : row.lag - row.startableLag),
   ],
 ]
 

@@ -4,11 +4,12 @@
 
 import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
-import { nextTokenAt } from '../../machine/stream/delivery/delivery-rate.ts'
+import { nextTokenAt, tokensAt } from '../../machine/stream/delivery/delivery-rate.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { compareIds } from '../../machine/stream/stream-id.ts'
 import { backlogIn } from '../../machine/stream/tenants/backlogs.ts'
+import { NO_LIMITS, type TenantLimits } from '../../machine/stream/tenants/limits.ts'
 import { backlogIdOf } from '../../machine/stream/tenants/names.ts'
 import type { QueueTenants } from '../../machine/stream/tenants/queue-tenants.ts'
 import type { Tenant } from '../../machine/stream/tenants/tenant.ts'
@@ -26,6 +27,8 @@ export class TenantSurvey {
   backlogJobs = 0
   /** The undelivered jobs of limited tenants, wherever they are. */
   limitedJobs = 0
+  /** Those, and the jobs of other tenants beyond what their limits let them start at once. */
+  excessJobs = 0
   /** The entries that the group has not come to, as far as their tenants are known. Removals leave both too high. */
   limitedUnread = 0
   openUnread = 0
@@ -49,6 +52,19 @@ type Context = { readonly keyspace: Keyspace; readonly now: Ms; readonly slicer:
 function limitedUntil({ limits, debt, running }: Tenant): Ms {
   const isFull = limits.concurrency > 0 && running >= limits.concurrency
   return isFull ? NEVER : Math.max(limits.pausedUntil, nextTokenAt(debt, limits))
+}
+
+/** At most so many jobs of a tenant can start at once. */
+function roomOf({ concurrency, rateCount }: TenantLimits, running: number): number {
+  return Math.min(concurrency === 0 ? NEVER : concurrency - running, rateCount || NEVER)
+}
+
+/** A busy tenant is below its limit for a moment after each job, which must not make its group behind. */
+function isNearLimit({ limits, debt, running }: Tenant, now: Ms): boolean {
+  const { concurrency, rateCount } = limits
+  return (
+    (concurrency > 0 && 2 * running >= concurrency) || 2 * tokensAt(debt, limits, now) <= rateCount
+  )
 }
 
 /** A refill gives a job a new ID, and its age counts from the one before. */
@@ -77,20 +93,27 @@ export function* surveyTenants(
     const [stored, next] = [backlog?.length ?? 0, unread?.get(name) ?? 0]
     const storedAt = Number(backlog?.firstId().ms ?? NEVER)
     // A group that takes no turns ignores the limits.
-    const pausedUntil = (turns && (tenant?.limits ?? tenants?.limitsOf(name))?.pausedUntil) ?? 0
+    const limits = (turns && (tenant?.limits ?? tenants?.limitsOf(name))) ?? NO_LIMITS
+    const { pausedUntil } = limits
     const until = tenant === undefined ? pausedUntil : limitedUntil(tenant)
     survey.count += 1
     survey.paused += Number(pausedUntil > now)
     survey.backlogJobs += stored
     survey.oldestAt = Math.min(survey.oldestAt, storedAt)
+    const passed = tenant ? Math.max(0, tenant.rowCount - tenant.running - tenant.retryCount) : 0
+    const jobs = stored + next + passed
+    survey.excessJobs += Math.max(
+      0,
+      jobs - (until > now ? 0 : roomOf(limits, tenant?.running ?? 0)),
+    )
     if (until > now) {
-      const passed = tenant ? Math.max(0, tenant.rowCount - tenant.running - tenant.retryCount) : 0
-      survey.limitedJobs += stored + next + passed
+      survey.limitedJobs += jobs
       survey.limitedUnread += next
       survey.opensAt = Math.min(survey.opensAt, until)
       return
     }
     survey.openUnread += next
+    if (tenant !== undefined && isNearLimit(tenant, now)) return
     tenant?.line.first()
     const linedAt = tenant?.line.valid ? Number(tenant.line.id().ms) : NEVER
     // Jobs that wait for their ordering keys or their retries may fill the window, and more workers would not help.

@@ -85,9 +85,14 @@ export class TrackedGroup implements GroupObservation {
     return this.lag > 0 || this.pending > 0 || this.rate(now) > 0 ? 'flowing' : 'idle'
   }
 
-  /** The part of the lag that more workers could take, because no limit of a tenant holds it back. */
+  /** The lag without the jobs of limited tenants. */
   get openLag(): number {
     return Math.max(0, this.lag - (this.tenants?.limitedJobs ?? 0))
+  }
+
+  /** The part of the lag that more workers could start now. */
+  get startableLag(): number {
+    return Math.max(0, this.lag - (this.tenants?.excessJobs ?? 0))
   }
 
   /** The entries that the group has not come to, without those of limited tenants. */

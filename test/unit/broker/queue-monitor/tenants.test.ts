@@ -152,6 +152,15 @@ for (const [name, { settings, work }] of Object.entries(LIMITED))
     assert.deepEqual([rig.state, rig.causes()], ['flowing', []])
   })
 
+test('a tenant that is just below its limit has only that room in the figure for scaling', () => {
+  const rig = new TenantsRig()
+  rig.limit('big', { concurrency: 3 })
+  rig.add('big', 20)
+  rig.read(2)
+  rig.pass(LONG_S)
+  assert.deepEqual([rig.state, rig.figures('group_lag', 'group_limited')], ['flowing', [18, 17]])
+})
+
 test('a group without workers is stuck once a pause ends, although no key changes', () => {
   for (const hasRead of [false, true]) {
     const rig = new TenantsRig()
