@@ -11,7 +11,7 @@ test('a command at the wrong level points to the real one', async () => {
     ['status', '`slotcast ctl status` or `slotcast migrate status`'],
     [
       'ctl pause orders billing',
-      '`slotcast ctl configure <stream> <group> --pause` or `slotcast ctl configure-queue <queue> --pause`',
+      '`slotcast ctl configure <stream> <group> --pause` or `slotcast ctl configure-tenant <queue> <tenant> --pause` or `slotcast ctl configure-queue <queue> --pause`',
     ],
     ['backup --json restore backups --yes', '`slotcast restore`'],
     ['ctl backup now', '`slotcast backup now`'],
