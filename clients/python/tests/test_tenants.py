@@ -5,11 +5,13 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import grpc
 import pytest
 from support import fake_node, until
 
 import slotcast
 from slotcast import Client, NewJob, Rate, Tenants, aio, testing
+from slotcast._generated.job_service_pb2 import JobServiceListTenantsResponse
 
 
 def runs(*replies: tuple[int, str]) -> dict[str, Any]:
@@ -38,6 +40,18 @@ async def test_a_batch_is_shorter_if_its_reply_repeats_long_names() -> None:
         node.outcomes = [{"reply": {"integer": 1}}, runs((256, "1-0")), runs((44, "2-0"))]
         await asyncio.gather(*(queue.add(n, tenant="x" * 64) for n in range(300)))
         assert [call.argv[2] for call in node.calls[1:]] == [b"256", b"44"]
+
+
+async def test_a_page_of_tenants_is_asked_for_until_it_is_complete() -> None:
+    pages = [JobServiceListTenantsResponse(tenants=[{"name": "a", "dead": n}], incomplete=n < 2) for n in (1, 2)]
+
+    async def answer(request: bytes, context: Any) -> bytes:
+        return pages.pop(0).SerializeToString()
+
+    async with fake_node(ListTenants=grpc.unary_unary_rpc_method_handler(answer)) as node:
+        node.version = 16
+        async with aio.connect(node.address) as client:
+            assert [each.dead async for each in client.queue("q").tenants()] == [2]
 
 
 async def test_no_call_overtakes_those_that_have_waited_for_the_version(addresses: str, name: str) -> None:

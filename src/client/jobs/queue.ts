@@ -505,11 +505,14 @@ export class Queue<Data = unknown, Input = Data> {
     const request = { queue: this.name, group, pageSize: PAGE_JOBS, pageToken: '' }
     await this.#requireTenants('tenants', options)
     await this.#declare(options)
-    do {
+    for (;;) {
       const page = await this.#host.calls.repeating(service.listTenants, request, options)
+      // A shard is still counting, and goes on with that at the next call.
+      if (page.incomplete) continue
       yield* page.tenants.map(tenantStatusOf)
+      if (page.nextPageToken === '') return
       request.pageToken = page.nextPageToken
-    } while (request.pageToken !== '')
+    }
   }
 
   async describe(given: CallOptions = {}): Promise<Required<QueueDescription>> {

@@ -5,7 +5,10 @@ import { mock, test } from 'node:test'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { DEDUPE_WINDOW } from '../../../src/client/append/lane.ts'
 import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
-import { JobServiceService } from '../../../src/gen/slotcast/v1/job_service.ts'
+import {
+  JobServiceListTenantsResponse,
+  JobServiceService,
+} from '../../../src/gen/slotcast/v1/job_service.ts'
 import { unpacked } from '../../support/packed-entries.ts'
 import { eventually } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
@@ -537,3 +540,16 @@ scenario('a mistake with a tenant or a filter sends nothing', async ({ client, t
     await assert.rejects(call, { name: 'UsageError', message })
   await take(0)
 })
+
+scenario(
+  'a page of tenants is asked for until it is complete',
+  async ({ client, played }) => {
+    const pages = [1n, 2n].map(dead =>
+      JobServiceListTenantsResponse.fromPartial({ tenants: [{ dead }], incomplete: dead < 2n }),
+    )
+    const { listTenants } = JobServiceService
+    played.serve({ listTenants }, { listTenants: (_, answer) => answer(null, pages.shift()) })
+    assert.deepEqual(await Array.fromAsync(client.queue('q').tenants(), each => each.dead), [2])
+  },
+  { version: 16 },
+)

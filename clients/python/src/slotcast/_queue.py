@@ -428,6 +428,8 @@ class Queue(Generic[Data]):
         """Asks for one page after the other."""
         while True:
             page: Any = await self._ask(method, request, response)
+            if getattr(page, "incomplete", False):
+                continue  # a shard is still counting, and goes on with that at the next call
             yield page
             if not page.next_page_token:
                 return
