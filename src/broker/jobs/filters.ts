@@ -4,10 +4,8 @@ import { type Level, TENANTS_LEVEL } from '../../base/level.ts'
 import type { ErrorReply } from '../../machine/replies/reply.ts'
 import { FILTER_BYTES_MAX, longFilter } from '../../machine/stream/jobs/filter.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
-import { latin1Of } from '../../machine/stream/jobs/queue-settings.ts'
-import { tenantFault } from '../../machine/stream/tenants/tenant-name.ts'
 import type { Layout } from './layout.ts'
-import { levelFault } from './settings.ts'
+import { levelFault, tenantNameFault } from './settings.ts'
 
 /** See `JobFilter` in job.proto. */
 export type Filter = {
@@ -31,9 +29,9 @@ export function groupWords(group = ''): string[] {
 /** An empty filter needs no level. */
 export function filterFault(filter: Filter | undefined, level: Level): ErrorReply | null {
   if (filterWords(filter).length === 0) return null
-  const { tenant = '', idPrefix = '', errorContains = '' } = filter ?? {}
+  const { tenant, idPrefix = '', errorContains = '' } = filter ?? {}
   const isLong = [idPrefix, errorContains].some(text => Buffer.byteLength(text) > FILTER_BYTES_MAX)
-  return isLong ? longFilter : (tenantFault(latin1Of(tenant)) ?? levelFault(level, TENANTS_LEVEL))
+  return isLong ? longFilter : (tenantNameFault(tenant, level) ?? levelFault(level, TENANTS_LEVEL))
 }
 
 /** The streams that may have a job that fits: from `first` up to but without `end`. */

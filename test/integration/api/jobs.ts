@@ -96,6 +96,39 @@ test('a tenant has its own ids and limits, whatever its name is', async () => {
     assert.match(await api.refusal('configureTenant', { params, body }), why)
 })
 
+test("a tenant's jobs are found, counted, retried and removed by a filter", async () => {
+  const api = await stage.apiBesides('fax')
+  const [params, tenant] = [{ key: 'fax' }, 'é&<b>']
+  await api.ask('configureTenant', { params, body: { tenant: 'idle', pausedForMs: 3_600_000 } })
+  const jobs = ['a1', 'a2', 'b1'].map(id => ({ id, tenant, data: '1' }))
+  await api.ask('addJobs', { params, body: { jobs: [...jobs, { id: 'a3', data: '1' }] } })
+  for (const id of idsIn(await redis('XREADGROUP GROUP workers w STREAMS fax >')))
+    await redis(`XNACK fax workers FATAL IDS 1 ${id} REASON busy`)
+  const filter = { tenant, idPrefix: 'a', errorContains: 'us' }
+  const found = await api.ask('listJobs', { params, query: { state: 'dead', ...filter } })
+  assert.deepEqual(found.jobs.map(({ id }) => id), ['a1', 'a2'])
+  assert.deepEqual(
+    await api.ask('retryMatchingJobs', { params, body: { state: 'dead', filter } }),
+    { retried: 2, next: null },
+  )
+  assert.deepEqual(
+    await api.ask('removeMatchingJobs', { params, body: { state: 'dead', filter: { tenant: '' } } }),
+    { removed: 1, next: null },
+  )
+  const first = await api.ask('listTenants', { params, query: { count: 1 } })
+  assert.partialDeepStrictEqual(first.tenants, [
+    { name: 'idle', oldestWaitMs: null, settings: { paused: true, rate: null } },
+  ])
+  assert.partialDeepStrictEqual(
+    await api.ask('listTenants', { params, query: { after: first.next ?? '' } }),
+    { tenants: [{ name: tenant, waiting: 2, running: 0, dead: 1 }], next: null, incomplete: false },
+  )
+  assert.match(
+    await api.refusal('retryMatchingJobs', { params, body: { state: 'done', filter } }),
+    /^400 .*only dead and delayed/,
+  )
+})
+
 test("an operator's settings outlast the defaults of a worker, until a reset", async () => {
   const api = await stage.apiBesides('pdf')
   const params = { key: 'pdf', group: 'workers' }
