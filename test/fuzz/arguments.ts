@@ -61,6 +61,8 @@ const id = fc.oneof(
 const ids = some(id)
 const tenant = fc.constantFrom('a', 'a', 'b:@')
 const job = fc.oneof(words('ENTRY', id), words('ID', digit, maybe('TENANT', tenant)))
+const filter = words(maybe('TENANT', tenant), maybe('PREFIX', digit), maybe('ERROR', 'a'))
+const condition = maybe('IF', fc.constantFrom('waiting', 'dead'), filter)
 const ofGroup = fc.constantFrom<ArgvBuilder>([], [], ['GROUP', 'g'], ['GROUP', 'workers'])
 const queueSettings = fc.constantFrom(
   '{}',
@@ -417,8 +419,8 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   'xjob|drop': words(stream, fc.constantFrom('BEGIN', 'END')),
   'xjob|expire': words(stream, digit, digit),
-  'xjob|remove': words(stream, job, ofGroup),
-  'xjob|retry': words(stream, job, ofGroup),
+  'xjob|remove': words(stream, job, condition, ofGroup),
+  'xjob|retry': words(stream, job, condition, ofGroup),
   'xjob|shorten': words(stream, span),
   'xjob|tenant': words(stream, tenant, fc.oneof(tenantSettings, fc.constant('{"pausedForMs":9}'))),
   xnack: words(
@@ -530,6 +532,7 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
     fc.oneof(
       words(fc.constantFrom('waiting', 'delayed', 'done', 'recurring'), '0', '3'),
       words(fc.constantFrom('dead', 'done'), '0', '3', 'NEWEST'),
+      words(fc.constantFrom('waiting', 'dead', 'done'), '0', '3', maybe('SOFAR'), filter),
     ),
     ofGroup,
   ),

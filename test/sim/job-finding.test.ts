@@ -104,22 +104,18 @@ for (const partitions of [undefined, 4]) {
 }
 
 test('while a worker takes jobs, a removal deletes each that still waits, and none that has begun', () => {
-  const site = new Finding('race')
   for (const id of [true, false]) {
-    const tenant = `ids ${id}`
+    const [site, tenant] = [new Finding('race'), 'a']
     site.put(jobsOf(tenant, 400, id ? {} : { id: undefined }))
     const worker = site.worker({ concurrency: 400 })
+    site.nth(worker, 20)
     const removed = site.all('REMOVE', 'waiting', { tenant })
     site.pass(30_000)
     const begun = worker.jobs.length
-    assert.ok(removed > 0 && begun > 4, `${removed} removed, ${begun} begun`)
+    assert.ok(removed > 0 && begun > 20, `${removed} removed, ${begun} begun`)
     assert.deepEqual([removed + begun, worker.jobs.some(job => job.cancelled)], [400, false])
-    site.call('configureTenant', { tenant, settings: { paused: true } })
     assert.partialDeepStrictEqual(site.call('describe').counts, { waiting: 0, running: begun })
     assert.equal(site.all('REMOVE', 'running', { tenant }), begun)
-    worker.kill()
-    site.call('delete', { partitions: undefined })
-    site.call('configure', { settings: {} })
   }
 })
 
@@ -163,7 +159,7 @@ test('below version 16 filters and the calls for them are refused', () => {
   ])
     assert.equal(reasonOf(site.call(method, request)), 'NOT_UPGRADED', method)
   for (const line of ['LIST q dead 0 1 PREFIX a', 'LIST q dead 0 1 SOFAR', 'TENANTS q 0 1', 'REMOVE q ID a IF dead'])
-    assert.equal(reasonOf(site.redis(`XJOB ${line}`)), 'NOT_UPGRADED', line)
+    assert.match(String(site.redis(`XJOB ${line}`)), /before all nodes are upgraded/, line)
   assert.equal(site.call('list', { listed: 'waiting', filter: {} }).jobs.length, 1)
 })
 
@@ -186,6 +182,7 @@ test('a backlog on disk is removed from its front, and every read is foreseen', 
   const removal = { action: 'REMOVE', state: 'waiting' }
   assert.equal(call('changeMatching', { ...removal, filter: { idPrefix: 'j2' } }).count, 111)
   assert.equal(call('changeMatching', { ...removal, filter: { tenant: 'a' } }).count, 189)
+  story.pass(1_000)
   story.settle()
   assert.equal(backlog(), null)
   for (const node of story.running)

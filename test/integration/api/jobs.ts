@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { eventually } from '../../support/until.ts'
 import { idsIn, stage } from './stage.ts'
 
 const redis = (line: string) => stage.redis(...line.split(' '))
@@ -115,6 +116,9 @@ test("a tenant's jobs are found, counted, retried and removed by a filter", asyn
     await api.ask('removeMatchingJobs', { params, body: { state: 'dead', filter: { tenant: '' } } }),
     { removed: 1, next: null },
   )
+  const node = stage.cluster.node(await stage.besides('fax'))
+  const audited = /"audit":true.*"XJOB","RETRY","fax","IF","dead".*"outcome":"2 jobs"/
+  await eventually(async () => audited.test(node.log))
   const first = await api.ask('listTenants', { params, query: { count: 1 } })
   assert.partialDeepStrictEqual(first.tenants, [
     { name: 'idle', oldestWaitMs: null, settings: { paused: true, rate: null } },

@@ -113,7 +113,7 @@ xjob|tenant 5 1.0.0 write noscript no_multi, key 2 RW UPDATE
   Sets the limits of one tenant of a queue.
 xjob|tenants -5 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
   Returns a page of a queue's tenants, with their counts and limits.
-  O(N) where N is the number of tenants, and of the entries that it counts, at most 10000.
+  O(N) where N is the number of tenants, and of the entries that it counts, at most 6000.
 xjob|wait -5 1.0.0 readonly blocking noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns a job once it is done or dead. Blocks until then.
 xlen 2 5.0.0 readonly fast, key 1 RO

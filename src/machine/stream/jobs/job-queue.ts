@@ -15,6 +15,7 @@ import { PENDING_COUNT } from '../groups/pending.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { isSoughtPast } from '../tenants/lining.ts'
 import { backlogIdOf, tenantOf } from '../tenants/names.ts'
 import { tenantAt } from '../tenants/tenant-name.ts'
 import { type JobState, WORKERS } from './format.ts'
@@ -127,20 +128,21 @@ export class JobQueue {
     entry: StreamEntry,
     location: JobLocation['location'],
   ): Standing | null {
-    if (location === 'queue') return this.#inQueue(stream, entry.id)
+    if (location === 'queue') return this.#inQueue(stream, entry)
     if (tenantAt(location) === null) return this.#inCompanion(stream, entry, location === 'dead')
     const isPassed = compareIds(entry.id, this.group?.turns?.skipsTo ?? MIN_ID) <= 0
     return isPassed ? null : { state: 'waiting' }
   }
 
   /** @returns null: the group is past the entry, in whichever way it ended */
-  #inQueue(stream: Stream, id: StreamId): Standing | null {
-    const { group } = this
+  #inQueue(stream: Stream, entry: StreamEntry): Standing | null {
+    const [{ group }, { id }] = [this, entry]
     if (group === null) return { state: 'waiting' }
     if (group.pending.seek(id)) return this.#pendingHere(stream, group, id)
     const isNew =
       compareIds(id, group.lastId) > 0 &&
       !isSkipped(stream.lineage, this.groupName, id) &&
+      !isSoughtPast(stream, group, id, entry) &&
       stream.delivery?.redrives.isForOther(id, this.groupName) !== true
     return isNew || group.refersTo(id) ? { state: 'waiting' } : null
   }

@@ -10,10 +10,11 @@ import { readNotes } from '../delivery/notes.ts'
 import type { JobQueue } from '../jobs/job-queue.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
-import { compareIds, earlierId, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, earlierId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { backlogIn } from './backlogs.ts'
 import { activeTenantsOf } from './configuring.ts'
 import { NO_LIMITS, type TenantLimits } from './limits.ts'
+import { isSoughtPast } from './lining.ts'
 import { backlogIdOf, tenantOf } from './names.ts'
 import { type Judge, type Share, Tally } from './tally.ts'
 
@@ -135,12 +136,10 @@ export class TenantFigures {
     }
     const skipsTo = group?.turns?.skipsTo ?? MIN_ID
     const judge: Judge = entry => {
-      const redriver = stream.delivery?.redrives.groupOf(entry.id) ?? null
-      const from = redriver !== null || equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
       const isPassed =
-        (redriver ?? groupName) !== groupName ||
-        (from !== null && compareIds(from, skipsTo) <= 0) ||
-        isSkipped(stream.lineage, groupName, entry.id)
+        stream.delivery?.redrives.isForOther(entry.id, groupName) === true ||
+        isSkipped(stream.lineage, groupName, entry.id) ||
+        (group !== null && isSoughtPast(stream, group, entry.id, entry))
       return isPassed ? null : { tenant: tenantOf(entry), since: this.#sinceOf(entry) }
     }
     const version = [stream.lineage.skips, skipsTo.ms, skipsTo.seq]

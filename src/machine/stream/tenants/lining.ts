@@ -40,6 +40,14 @@ export function enterLine(
   return state
 }
 
+/** Whether the job was still in a backlog when the group sought beyond all jobs. */
+export function isSoughtPast(stream: Stream, group: Group, id: StreamId, entry: EntryFields): boolean {
+  const skipsTo = group.turns?.skipsTo ?? MIN_ID
+  const from = equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
+  if (from === null || compareIds(from, skipsTo) > 0) return false
+  return (stream.delivery?.redrives.groupOf(id) ?? null) === null
+}
+
 /** One read's pass over the new entries of a group that takes turns. */
 export class Lining {
   readonly #step: DeliveryStep
@@ -54,12 +62,8 @@ export class Lining {
     this.#turns = group.turns as Turns
   }
 
-  /** Whether the job was still in a backlog when the group sought beyond all jobs. */
   isSkipped(id: StreamId, entry: EntryFields): boolean {
-    const { skipsTo } = this.#turns
-    const from = equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
-    if (from === null || compareIds(from, skipsTo) > 0) return false
-    return (this.#step.stream.delivery?.redrives.groupOf(id) ?? null) === null
+    return isSoughtPast(this.#step.stream, this.#group, id, entry)
   }
 
   add(id: StreamId, entry: EntryFields): void {

@@ -9,9 +9,9 @@ import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, laterId, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 
 /** A step ends after the stretch that reaches a bound. Tests lower these. */
-export const tallyLimits = { stretchEntries: 2_000, stepEntries: 8_000 }
+export const tallyLimits = { stretchEntries: 2_000, stepEntries: 4_000 }
 const STRETCH_BYTES = 1024 * 1024
-const STEP_BYTES = 4 * STRETCH_BYTES
+const STEP_BYTES = 2 * STRETCH_BYTES
 const STEP_STRETCHES = 32
 
 /** `since` is the lowest time that `Judge` has told. */
