@@ -70,15 +70,31 @@ for (const partitions of [undefined, 4]) {
       site
         .pages('list', { listed: 'waiting', pageSize: 7, filter })
         .flatMap(page => page.jobs.map(({ id }) => id))
-    assert.deepEqual(ids({ tenant: ODD }), jobsOf(ODD, 30).map(({ id }) => id))
+    assert.deepEqual(
+      ids({ tenant: ODD }),
+      jobsOf(ODD, 30).map(({ id }) => id),
+    )
     assert.deepEqual([ids().length, ids({ tenant: '' }).length], [46, 9])
-    assert.deepEqual(site.counts(), [['', 9, 0, 0], ['b', 7, 0, 0], ['quiet', 0, 0, 0], [ODD, 30, 0, 0]])
+    assert.deepEqual(site.counts(), [
+      ['', 9, 0, 0],
+      ['b', 7, 0, 0],
+      ['quiet', 0, 0, 0],
+      [ODD, 30, 0, 0],
+    ])
     assert.equal(site.all('REMOVE', 'waiting', { tenant: ODD, idPrefix: 'j1' }), 11)
     assert.equal(site.all('REMOVE', 'waiting', { tenant: 'b' }), 7)
     assert.equal(site.all('REMOVE', 'waiting', { tenant: 'b' }), 0)
     assert.equal(site.all('RETRY', 'delayed', { idPrefix: 'j1' }), 1)
-    assert.deepEqual(site.counts(), [['', 9, 0, 0], ['0', 1, 0, 0], ['quiet', 0, 0, 0], [ODD, 19, 0, 0]])
-    site.nth(site.ending(() => done()), 29)
+    assert.deepEqual(site.counts(), [
+      ['', 9, 0, 0],
+      ['0', 1, 0, 0],
+      ['quiet', 0, 0, 0],
+      [ODD, 19, 0, 0],
+    ])
+    site.nth(
+      site.ending(() => done()),
+      29,
+    )
     site.pass(500)
     assert.equal(site.all('REMOVE', 'done', { tenant: ODD }), 19)
     assert.deepEqual([site.all('REMOVE', 'done', {}), site.all('REMOVE', 'delayed', {})], [10, 1])
@@ -98,7 +114,10 @@ for (const partitions of [undefined, 4]) {
       const newest = { listed: 'dead', newestFirst: true, filter: { tenant: 'b' }, group }
       assert.equal(site.pages('list', newest).flatMap(page => page.jobs).length, 5)
       assert.equal(site.all('REMOVE', 'dead', { errorContains: 'other' }, group), 2)
-      assert.deepEqual(site.counts(group), [['a', 0, 0, 269], ['b', 0, 0, 4]])
+      assert.deepEqual(site.counts(group), [
+        ['a', 0, 0, 269],
+        ['b', 0, 0, 4],
+      ])
     }
   })
 }
@@ -147,7 +166,10 @@ test('bad requests and missing rights are refused with their cause', () => {
 
 test('below version 16 filters and the calls for them are refused', () => {
   const cluster = new Cluster(new Scheduler(), new Prng('15'), PLAIN_KNOBS)
-  const helloOf = (identity, to) => ({ ...PRESENT.helloOf(identity, to), levelMax: TENANTS_LEVEL - 1 })
+  const helloOf = (identity, to) => ({
+    ...PRESENT.helloOf(identity, to),
+    levelMax: TENANTS_LEVEL - 1,
+  })
   for (const machine of cluster.machines) machine.installed = { ...PRESENT, helloOf }
   const site = new Site('version 15', cluster)
   site.put([{}])
@@ -158,7 +180,12 @@ test('below version 16 filters and the calls for them are refused', () => {
     ['changeMatching', { action: 'REMOVE', state: 'waiting', filter: {} }],
   ])
     assert.equal(reasonOf(site.call(method, request)), 'NOT_UPGRADED', method)
-  for (const line of ['LIST q dead 0 1 PREFIX a', 'LIST q dead 0 1 SOFAR', 'TENANTS q 0 1', 'REMOVE q ID a IF dead'])
+  for (const line of [
+    'LIST q dead 0 1 PREFIX a',
+    'LIST q dead 0 1 SOFAR',
+    'TENANTS q 0 1',
+    'REMOVE q ID a IF dead',
+  ])
     assert.match(String(site.redis(`XJOB ${line}`)), /before all nodes are upgraded/, line)
   assert.equal(site.call('list', { listed: 'waiting', filter: {} }).jobs.length, 1)
 })
@@ -169,7 +196,9 @@ test('a backlog on disk is removed from its front, and every read is foreseen', 
   const call = (method, request) => {
     const outcomes = []
     const node = story.leaderOf(story.shard)
-    callJobs(story.cluster, node, method, { queue: STREAM, ...request }, each => outcomes.push(each))
+    callJobs(story.cluster, node, method, { queue: STREAM, ...request }, each =>
+      outcomes.push(each),
+    )
     story.until(method, () => outcomes.length > 0, 60_000)
     return outcomes[0]
   }

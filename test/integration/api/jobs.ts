@@ -107,13 +107,19 @@ test("a tenant's jobs are found, counted, retried and removed by a filter", asyn
     await redis(`XNACK fax workers FATAL IDS 1 ${id} REASON busy`)
   const filter = { tenant, idPrefix: 'a', errorContains: 'us' }
   const found = await api.ask('listJobs', { params, query: { state: 'dead', ...filter } })
-  assert.deepEqual(found.jobs.map(({ id }) => id), ['a1', 'a2'])
+  assert.deepEqual(
+    found.jobs.map(({ id }) => id),
+    ['a1', 'a2'],
+  )
   assert.deepEqual(
     await api.ask('retryMatchingJobs', { params, body: { state: 'dead', filter } }),
     { retried: 2, next: null },
   )
   assert.deepEqual(
-    await api.ask('removeMatchingJobs', { params, body: { state: 'dead', filter: { tenant: '' } } }),
+    await api.ask('removeMatchingJobs', {
+      params,
+      body: { state: 'dead', filter: { tenant: '' } },
+    }),
     { removed: 1, next: null },
   )
   const node = stage.cluster.node(await stage.besides('fax'))

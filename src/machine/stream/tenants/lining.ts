@@ -41,7 +41,12 @@ export function enterLine(
 }
 
 /** Whether the job was still in a backlog when the group sought beyond all jobs. */
-export function isSoughtPast(stream: Stream, group: Group, id: StreamId, entry: EntryFields): boolean {
+export function isSoughtPast(
+  stream: Stream,
+  group: Group,
+  id: StreamId,
+  entry: EntryFields,
+): boolean {
   const skipsTo = group.turns?.skipsTo ?? MIN_ID
   const from = equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
   if (from === null || compareIds(from, skipsTo) > 0) return false

@@ -56,7 +56,8 @@ class Queue extends TableQueue {
 
   /** A pending job would count twice, because it is delivered again. */
   seek(group: string, id: string): void {
-    for (const [entry] of this.run(`XPENDING q ${group} - + 1000`)) this.run(`XACK q ${group} ${entry}`)
+    for (const [entry] of this.run(`XPENDING q ${group} - + 1000`))
+      this.run(`XACK q ${group} ${entry}`)
     this.run(`XGROUP SETID q ${group} ${id}`)
   }
 
@@ -102,7 +103,11 @@ test('a filter chooses by tenant, prefix and error, in each state and order', ()
   each('waiting', () => {})
   each('delayed', () => {}, 'DELAY 5000')
   for (const state of ['done', 'dead', 'running', 'waiting', 'delayed'])
-    for (const order of ['', 'SOFAR', ...(state === 'done' || state === 'dead' ? ['NEWEST'] : [])]) {
+    for (const order of [
+      '',
+      'SOFAR',
+      ...(state === 'done' || state === 'dead' ? ['NEWEST'] : []),
+    ]) {
       const found = (filter: string) => names(queue.list(state, `${order} ${filter}`, 1))
       assert.deepEqual(found('TENANT a'), [`a/x${state}`, `a/y${state}`])
       assert.deepEqual(found('TENANT ""'), [`/x${state}`, `/y${state}`])
@@ -284,7 +289,10 @@ test('with 10,000 tenants and no worker, a command reads a bounded number of ent
   const all = queue.tenants()
   assert.deepEqual(
     all.map(each => [each.name, each.waiting]),
-    numbers(10_000).map(name).sort().map(each => [each, 3]),
+    numbers(10_000)
+      .map(name)
+      .sort()
+      .map(each => [each, 3]),
   )
   assert.ok(readsOf('XJOB TENANTS q 0 10').reads < 500)
   const page = readsOf('XJOB LIST q waiting 0 10 TENANT nobody')
