@@ -108,6 +108,8 @@ const VALUES: Readonly<Record<string, JsonValue | null>> = {
   'GroupServiceConfigureRequest.settings': { lease: '1s' },
   'JobServiceConfigureRequest.settings': { lease: '1s' },
   'JobServiceConfigureTenantRequest.settings': { weight: 2 },
+  'JobServiceRemoveMatchingRequest.state': 'JOB_STATE_DEAD',
+  'JobServiceRetryMatchingRequest.state': 'JOB_STATE_DEAD',
   held: null,
   outcomes: null,
   done: null,
