@@ -10,25 +10,25 @@ const HOSTILE = 'a:"b"@1\n\u001b[2J'
 const WINDOW = 1_000
 
 function toolsOf(cluster: LocalCluster) {
-    /** `NAME` stands for the hostile name, and `''` for the empty one. */
-    const ctl = async (line: string, code = 0): Promise<string> => {
-      const words = line.split(' ').map(word => ({ NAME: HOSTILE, "''": '' })[word] ?? word)
-      const environment = { SLOTCAST_ADDRESS: cluster.grpcAddress(1) }
-      const { stdout, stderr, ...ended } = await run([SLOTCAST, 'ctl', ...words], environment)
-      assert.equal(ended.code, code, `${line}: ${stdout}${stderr}`)
-      assert.ok(!`${stdout}${stderr}`.includes('\u001b'), `${line} has printed an escape`)
-      return stdout + stderr
-    }
-    const json = async (line: string) => JSON.parse(await ctl(`${line} --json`))
-    const ask = (...words: string[]): Promise<Plain> => askAt(cluster.respPort(1), words)
-    const flood = (): Promise<Plain> =>
-      ask(
-        'EVAL',
-        `for i = 1, ${WINDOW} do redis.call('XADD', KEYS[1], 'TENANTS', '*', 'data', i, '@tenant', ARGV[1]) end`,
-        ...['1', 'mail', HOSTILE],
-      )
+  /** `NAME` stands for the hostile name, and `''` for the empty one. */
+  const ctl = async (line: string, code = 0): Promise<string> => {
+    const words = line.split(' ').map(word => ({ NAME: HOSTILE, "''": '' })[word] ?? word)
+    const environment = { SLOTCAST_ADDRESS: cluster.grpcAddress(1) }
+    const { stdout, stderr, ...ended } = await run([SLOTCAST, 'ctl', ...words], environment)
+    assert.equal(ended.code, code, `${line}: ${stdout}${stderr}`)
+    assert.ok(!`${stdout}${stderr}`.includes('\u001b'), `${line} has printed an escape`)
+    return stdout + stderr
+  }
+  const json = async (line: string) => JSON.parse(await ctl(`${line} --json`))
+  const ask = (...words: string[]): Promise<Plain> => askAt(cluster.respPort(1), words)
+  const flood = (): Promise<Plain> =>
+    ask(
+      'EVAL',
+      `for i = 1, ${WINDOW} do redis.call('XADD', KEYS[1], 'TENANTS', '*', 'data', i, '@tenant', ARGV[1]) end`,
+      ...['1', 'mail', HOSTILE],
+    )
 
-return { ctl, json, ask, flood }
+  return { ctl, json, ask, flood }
 }
 
 test('ctl adds, finds, limits and removes the jobs of tenants', { timeout: 120_000 }, () =>
