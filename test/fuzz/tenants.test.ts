@@ -66,7 +66,7 @@ abstract class Run {
   protected readonly followers: Followers | null = null
   readonly #stored = new StoredMachine()
 
-  constructor(random: Prng, hasExtents = random.chance(0.25)) {
+  constructor(random: Prng, hasExtents: boolean) {
     const { q } = this
     this.random = random
     withScripts(q.machine)
@@ -592,7 +592,7 @@ for (const [name, Kind, facts] of [
         { jobs: random.pick([1, 2, 4, 8]), crowd: random.pick([10, 1_000]) },
         { clockEnd: random.pick([4e6, 2 ** 50]), wakesMax },
       )
-      const run = new Kind(random)
+      const run = new Kind(random, i % 3 === 0)
       try {
         run.play()
       } catch (cause) {

@@ -373,7 +373,13 @@ export const queueBugs: readonly Planted[] = [
   {
     name: 'moved-tenant-has-no-limits',
     what: 'a tenant loses its limits in a snapshot or a slot move',
-    edits: [{ file: `${TENANTS}/tenant.ts`, from: 'writeLimits(writer, limits)\n  for (const value of [debt.amount,', to: 'writeLimits(writer, {})\n  for (const value of [0,' }],
+    edits: [
+      {
+        file: `${TENANTS}/tenant.ts`,
+        from: 'writeLimits(writer, limits)\n  for (const value of [debt.amount,',
+        to: 'writeLimits(writer, {})\n  for (const value of [0,',
+      },
+    ],
     caughtBy: { ...MODEL, seeds: '1..500' },
   },
 ]

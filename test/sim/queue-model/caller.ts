@@ -11,7 +11,14 @@ import type { Call, QueueHistory, Request, Span, Timeline } from './history.ts'
 
 const REPEAT_AFTER_US = 150_000
 /** The manual asks to repeat these after an error. */
-const REPEATED = new Set(['configure', 'configureTenant', 'seek', 'delete', 'deleteGroup', 'removeSchedule'])
+const REPEATED = new Set([
+  'configure',
+  'configureTenant',
+  'seek',
+  'delete',
+  'deleteGroup',
+  'removeSchedule',
+])
 
 /** The calls that another method of JobService serves. */
 const SERVED_BY: Readonly<Record<string, string>> = {

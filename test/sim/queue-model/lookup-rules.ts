@@ -170,7 +170,9 @@ function faultOfList({ method, isAcked, result, group }: Call): string | null {
 /** A plain queue can get partitions unless it has entries, delayed jobs or tenants with limits of their own. */
 function mayRefusePartitions(queue: QueueHistory, span: Span): boolean {
   const adds = [...queue.jobs.filter(mayBeAdded), ...queue.schedules].map(({ add }) => add)
-  const mayHaveJobs = [...adds, ...queue.callsOf('configureTenant')].some(add => add.begin <= span.end)
+  const mayHaveJobs = [...adds, ...queue.callsOf('configureTenant')].some(
+    add => add.begin <= span.end,
+  )
   // A seek creates its group without settings at first, and such a group belongs to no queue.
   // A fault can end the seek at that point.
   const isSeeking = queue

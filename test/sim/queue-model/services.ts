@@ -130,10 +130,12 @@ export class Services {
     const themed: Partial<Record<Step, number>> = THEMES[this.#theme]
     this.#tenants = prng.fork('tenants').pick([[], [], [], [], ...TENANT_MIXES])
     const steps = [...STEP_TABLE, ...(this.#hasTenants ? TENANT_STEP_TABLE : [])]
-    this.#weights = steps.map(([step, share, weight]) => {
-      const drawn = prng.chance(share) ? weight * prng.pick([0.5, 1, 2]) : 0
-      return [step, themed[step] ?? drawn] as const
-    }).filter(([, weight]) => weight > 0)
+    this.#weights = steps
+      .map(([step, share, weight]) => {
+        const drawn = prng.chance(share) ? weight * prng.pick([0.5, 1, 2]) : 0
+        return [step, themed[step] ?? drawn] as const
+      })
+      .filter(([, weight]) => weight > 0)
     this.#partitions = prng.pick([0, 0, 1, 2, 3]) || undefined
     this.#orders = prng.pick([['a'], ['', 'a', 'b'], ['', '', 'a', 'b', 'c']])
     this.#late = prng.pick([null, null, null, null, 'producers', 'producers', 'owners'] as const)
@@ -308,7 +310,9 @@ export class Services {
     const { jobs } = this.queue
     const number = jobs.length + 1
     // An id always has the same order, since it is unique only within a partition.
-    const named = jobs.slice(like === undefined ? 0 : -8).filter(job => job.id !== '' && job.tenant === tenant)
+    const named = jobs
+      .slice(like === undefined ? 0 : -8)
+      .filter(job => job.id !== '' && job.tenant === tenant)
     const hasOption = like === undefined ? prng.chance(this.#optionShare) : like.option !== null
     const repeats = like?.id !== '' && prng.chance(hasOption ? 0.7 : 0.25)
     const same = repeats ? this.#anyOf(hasOption ? named.slice(-8) : named) : undefined
@@ -362,7 +366,14 @@ export class Services {
     const prng = this.#prng
     const all: [keyof Limits, unknown][] = [
       ['concurrency', prng.pick([0, 1, 1, 2])],
-      ['rate', prng.pick([[0, 0], [1, 400], [2, 2_000]])],
+      [
+        'rate',
+        prng.pick([
+          [0, 0],
+          [1, 400],
+          [2, 2_000],
+        ]),
+      ],
       ['weight', prng.pick([1, 3])],
       ['paused', prng.chance(0.4)],
     ]
@@ -385,7 +396,11 @@ export class Services {
     const { rememberMs, partitions, usesTable } = this.#prng.pick(this.#producers)
     const call = this.#caller.begin(queue, method, { partitions })
     const jobs: Job[] = []
-    for (let left = count ?? this.#prng.pick(isBatch ? [1, 3, 7] : [1, 1, 2, 5]); left > 0; left -= 1) {
+    for (
+      let left = count ?? this.#prng.pick(isBatch ? [1, 3, 7] : [1, 1, 2, 5]);
+      left > 0;
+      left -= 1
+    ) {
       const like = isBatch && this.#prng.chance(0.75) ? jobs.at(-1) : undefined
       jobs.push(this.#drawJob(call, rememberMs, like, tenant))
     }
@@ -449,7 +464,8 @@ export class Services {
         this.#locate(producer, reply === null ? key : undefined)
         return
       }
-      const [entry, code] = id + tenant === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
+      const [entry, code] =
+        id + tenant === '' ? [`${delayMs ? 'later:' : ''}${reply}`] : listOf(reply)
       const suffix = key === undefined ? '' : `@${index}`
       this.#settle(job, { entry: `${entry}${suffix}`, duplicate: code === 1, replaced: code === 2 })
     })
@@ -635,9 +651,24 @@ function wireOf({ number, tenant, id, order, delayMs, timeoutMs, keepResult, opt
   }
 }
 
-function showJob({ number, tenant, id, order, delayMs, timeoutMs, keepResult, option }: Job): string {
-  const options = Object.entries({ tenant, id, order, delayMs, timeoutMs, keepResult, option }).filter(
-    ([, value]) => value,
-  )
+function showJob({
+  number,
+  tenant,
+  id,
+  order,
+  delayMs,
+  timeoutMs,
+  keepResult,
+  option,
+}: Job): string {
+  const options = Object.entries({
+    tenant,
+    id,
+    order,
+    delayMs,
+    timeoutMs,
+    keepResult,
+    option,
+  }).filter(([, value]) => value)
   return [`job ${number}`, ...options.map(each => each.join('='))].join(' ')
 }

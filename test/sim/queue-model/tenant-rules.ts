@@ -45,9 +45,9 @@ function limitIn<T>(queue: QueueHistory, tenant: string, name: keyof Limits, spa
   )
   // A tenant that was resumed may follow the queue's default again.
   const either = (value: unknown): unknown[] => (value === false ? [false, ...defaults] : [value])
-  return own.flatMap(value => (value === undefined ? defaults : either(value))).map(
-    value => (value ?? DEFAULTS[name]) as T,
-  )
+  return own
+    .flatMap(value => (value === undefined ? defaults : either(value)))
+    .map(value => (value ?? DEFAULTS[name]) as T)
 }
 
 /** @param limits 0 or undefined is none @returns why the attempt is one too many beside `earlier` */
@@ -102,8 +102,7 @@ function isFirstInLine(queue: QueueHistory, job: Job, group: string): boolean {
 function faultOfTurn(queue: QueueHistory, attempt: Attempt, earlier: Attempt[]): string | null {
   const { job, worker, delivery, entry, begin } = attempt
   const span = { begin: job.add.begin, end: begin }
-  const isPlain =
-    job.fate === 'added' && job.delayMs === 0 && entry === job.entry && delivery === 1
+  const isPlain = job.fate === 'added' && job.delayMs === 0 && entry === job.entry && delivery === 1
   const resets = [...queue.seeksOf(worker.group), ...queue.deletionsOf(worker.group)]
   const mayWait =
     earlier.some(each => each.job === job) ||
@@ -160,6 +159,10 @@ export function* checkTenants(queue: QueueHistory): Generator<Violation> {
       }
       for (const [rule, fault] of Object.entries(faults))
         if (fault)
-          yield { at, rule, text: `job ${job.number} of '${tenant}' began in ${group}, but ${fault}` }
+          yield {
+            at,
+            rule,
+            text: `job ${job.number} of '${tenant}' began in ${group}, but ${fault}`,
+          }
     }
 }
