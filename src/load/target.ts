@@ -13,6 +13,7 @@ import type { Pairs, Value } from '../client/session/value.ts'
 import type { Position } from '../machine/load/frames.ts'
 import type { RefPolicy } from '../machine/stream/groups/references.ts'
 import type { JoinFacts } from '../machine/stream/join-plan.ts'
+import type { IdRange } from '../machine/stream/lineage.ts'
 import { half, type StreamId } from '../machine/stream/stream-id.ts'
 import { attempts, retryClock } from '../system/retry.ts'
 
@@ -201,20 +202,45 @@ export function idOf(value: Value | undefined): StreamId {
   return { ms: half(BigInt(ms)), seq: half(BigInt(seq)) }
 }
 
-/** From JOIN_LEVEL on. @param key as latin1 text @returns null: it is no stream */
-export async function streamFacts(
+function askAbout(
+  subject: 'STREAM' | 'GAPS',
   target: Executor,
   { shards, hasSlots }: TargetStatus,
   database: Database,
   key: string,
-): Promise<JoinFacts | null> {
+): Promise<Value> {
   const slot = hasSlots ? slotOfKey(key) : 0
   const shard = shards.find(({ ranges }) =>
     ranges.some(({ first, last }) => first <= slot && slot <= last),
   )
   if (shard === undefined) throw new LoadError(`no shard of the target has slot ${slot}`)
-  const words = ['SLOTCAST', 'LOAD', 'STREAM', shard.id, database, Buffer.from(key, 'latin1')]
-  const reply = await ask(target, words, shard.key)
+  const words = ['SLOTCAST', 'LOAD', subject, shard.id, database, Buffer.from(key, 'latin1')]
+  return ask(target, words, shard.key)
+}
+
+/** From TENANTS_LEVEL on. @returns the IDs of the jobs that a backlog has lost; null: it has no queue that could tell */
+export async function backlogGaps(
+  target: Executor,
+  status: TargetStatus,
+  database: Database,
+  key: string,
+): Promise<IdRange[] | null> {
+  const gaps = (await askAbout('GAPS', target, status, database, key)) as readonly Value[] | null
+  return (
+    gaps
+      ?.map(fieldsOf)
+      .map(({ value }) => ({ after: idOf(value('after')), last: idOf(value('last')) })) ?? null
+  )
+}
+
+/** From JOIN_LEVEL on. @param key as latin1 text @returns null: it is no stream */
+export async function streamFacts(
+  target: Executor,
+  status: TargetStatus,
+  database: Database,
+  key: string,
+): Promise<JoinFacts | null> {
+  const reply = await askAbout('STREAM', target, status, database, key)
   if (reply === null) return null
   const { value, text, number } = fieldsOf(reply)
   return {

@@ -13,6 +13,7 @@ import type { Glob } from '../../machine/glob.ts'
 import { keysOf } from '../../machine/keys-of.ts'
 import { runScript } from '../../machine/scripts/commands/scripts.ts'
 import { askedCommand, askedWords } from '../../machine/scripts/script-run.ts'
+import { backlogNameOf } from '../../machine/stream/tenants/names.ts'
 import { entriesIn } from '../../replica/backups/log-bytes.ts'
 import { asDamage, type Catalog, Damage } from '../store/catalog.ts'
 import { inOrder } from '../store/in-order.ts'
@@ -34,7 +35,7 @@ export type Search = {
   readonly until: Ms
   /** In lower case, such as `xgroup` or `xgroup|destroy`. None: any command. */
   readonly commands: readonly string[]
-  /** One of the command's keys must match, or the name of its partitioned queue. Null: any key. */
+  /** One of the command's keys must match, or the queue of its partition or backlog. Null: any key. */
   readonly key: Pick<Glob, 'matches'> | null
   readonly limit: number
 }
@@ -187,7 +188,7 @@ function matchesIn(shard: ShardId, first: number, bytes: Buffer, search: Search)
 
 function isSought(name: string, { key }: Search): boolean {
   if (key === null || key.matches(name)) return true
-  const queue = queueOfKey(name)
+  const queue = queueOfKey(name) ?? backlogNameOf(name)?.queue ?? null
   return queue !== null && key.matches(queue)
 }
 

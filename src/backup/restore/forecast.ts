@@ -17,7 +17,7 @@ import { Stream } from '../../machine/stream/stream.ts'
 import { HALF_MAX } from '../../machine/stream/stream-id.ts'
 import { detached, idOfForm, isHead, isList, type QueueForm, queuePartOf } from './past-keys.ts'
 import { hasEntries, isTable } from './past-tables.ts'
-import type { Omission, Placed, Target } from './placement.ts'
+import type { Omission, Placed, Target } from './placed.ts'
 
 const KEPT_NAMED_MAX = 1_000
 const OMISSIONS_MAX = 10_000
@@ -189,9 +189,16 @@ function shareOf(shares: Shares, key: Placed): Unit {
   return share
 }
 
-/** The ids and records of jobs outlive a deleted stream, and clients make a list and its partitions again. */
-function lacksNothing({ parent, queue, lacksOnlyList, record: { value } }: Placed): boolean {
-  if (lacksOnlyList === true || isTable(value)) return true
+/** The ids, records and backlogs of jobs outlive a deleted stream, and clients make a list and its partitions again. */
+function lacksNothing({
+  parent,
+  queue,
+  backlog,
+  lacksOnlyList,
+  record: { value },
+}: Placed): boolean {
+  if (lacksOnlyList === true || isTable(value) || (backlog?.hasQueue && parent !== null))
+    return true
   return value instanceof Stream ? queue !== null && isBlank(value) : (parent ?? queue) !== null
 }
 

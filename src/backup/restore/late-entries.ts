@@ -10,10 +10,11 @@ import type { Machine } from '../../machine/machine.ts'
 import { laterKeyOf, targetKeysOf } from '../../machine/stream/delivery/companions.ts'
 import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
-import { compareIds, equalIds } from '../../machine/stream/stream-id.ts'
+import { compareIds, equalIds, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
+import { backlogIn } from '../../machine/stream/tenants/backlogs.ts'
 import type { ReplayOn } from './past-cluster.ts'
 import { hasEntries } from './past-tables.ts'
-import type { Placed } from './placement.ts'
+import type { Placed } from './placed.ts'
 
 /** `lost`: it got entries before its loss. `unknown`: the backup does not show its loss, so it may have. */
 export type LateStream = { readonly restored: Placed; readonly verdict: 'lost' | 'unknown' }
@@ -41,6 +42,18 @@ function watchTrims(stream: Stream): Pick<Watched, 'isLost' | 'hasLateEntries'> 
   const removed = (): number => Number(stream.entriesAdded) - stream.length
   const removedBefore = removed()
   return { isLost: () => removed() > removedBefore, hasLateEntries: () => removed() > entriesAdded }
+}
+
+/** Whether a stream has got entries since now. Those that a queue gets from its backlogs of now are not new. */
+function watchAdds(keyspace: Keyspace, key: string, stream: Stream): () => boolean {
+  const backlogs = [...keyspace.table.backlogs.of(key).keys()].flatMap(
+    tenant => backlogIn(keyspace, key, tenant) ?? [],
+  )
+  const count = (): bigint =>
+    backlogs.reduce((sum, { length }) => sum + BigInt(length), BigInt(stream.entriesAdded))
+  const lastId = (): StreamId => stream.queue?.tenants?.lastBacklogId ?? MIN_ID
+  const before = [count(), lastId()] as const
+  return () => count() > before[0] || !equalIds(lastId(), before[1])
 }
 
 export class LateEntries {
@@ -98,17 +111,17 @@ export class LateEntries {
   #note(restored: Placed, stream: Stream): void {
     const { key, slot } = restored.record
     const keyspace = this.#machine.keyspace.database(restored.database)
-    const { entriesAdded } = stream
+    const hasGrown = watchAdds(keyspace, key, stream)
     const isGone = (): boolean => keyspace.inspect(key) !== stream
     const trims = restored.isTrimmed === true ? watchTrims(stream) : null
     const watched: Watched = {
       restored,
-      // A stream that has never had an entry is restored also if it was never lost.
-      isMissed: !(restored.meetsBlank === true && isBlank(stream)),
+      // A stream that has never had an entry is restored also if it was never lost. So is a backlog.
+      isMissed:
+        !(restored.meetsBlank === true && isBlank(stream)) && restored.backlog === undefined,
       isHere: () => this.#machine.ownership.stateOf(slot) === 'owned',
       isLost: () => isGone() || trims?.isLost() === true,
-      hasLateEntries: () =>
-        trims === null || isGone() ? stream.entriesAdded > entriesAdded : trims.hasLateEntries(),
+      hasLateEntries: () => (trims === null || isGone() ? hasGrown() : trims.hasLateEntries()),
     }
     this.#watched.push(watched)
     for (const other of trims === null ? [laterKeyOf(key), ...targetKeysOf(key)] : [])

@@ -19,6 +19,9 @@ import {
   nextId,
   type StreamId,
 } from '../../machine/stream/stream-id.ts'
+import { tenantsOf, turnOn } from '../../machine/stream/tenants/configuring.ts'
+import { joinLimits } from '../../machine/stream/tenants/joining.ts'
+import { Turns } from '../../machine/stream/tenants/turns.ts'
 
 /** The entries of all `streams` by their IDs, each with the position of its stream. */
 export function* entriesOf(streams: readonly Stream[]): Generator<[number, StreamEntry]> {
@@ -51,8 +54,14 @@ export class MergedStream {
   readonly #readers: Reader[] = []
   readonly #level: Level
 
-  /** @param key of the queue or partition, whose companions take the dead letters */
-  constructor(key: string, sources: readonly Stream[], isPartition: boolean, level: Level) {
+  /** @param key of the queue or partition, whose companions take the dead letters @param isHome of a tenant */
+  constructor(
+    key: string,
+    sources: readonly Stream[],
+    isPartition: boolean,
+    level: Level,
+    isHome: (tenant: string) => boolean,
+  ) {
     const { stream } = this
     this.#sources = sources
     this.#level = level
@@ -73,6 +82,33 @@ export class MergedStream {
       stream.queue ??= source.queue?.definition(source.groups) ?? null
     }
     confineDeadLetters(key, stream)
+    this.#takeTenants(isHome)
+  }
+
+  #takeTenants(isHome: (tenant: string) => boolean): void {
+    const { stream } = this
+    if (stream.queue !== null) stream.queue.tenants = null
+    for (const source of this.#sources) {
+      const former = source.queue?.tenants
+      if (!former) continue
+      const tenants = tenantsOf(stream)
+      joinLimits(tenants, former, isHome)
+      for (const [name, account] of former.ledger.accounts)
+        if (isHome(name)) tenants.ledger.accounts.set(name, account)
+      if (former.isOn) turnOn(stream)
+    }
+    for (const { name, group } of this.#readers) group.turns?.skipTo(this.#skippedTo(name))
+  }
+
+  /** Up to which ID the group passes over the jobs of backlogs. If the sources disagree, it rather gets too many. */
+  #skippedTo(name: string): StreamId {
+    const ids = this.#sources.flatMap(({ groups, queue }) => {
+      const { skipsTo, spared } = groups.get(name)?.turns ?? new Turns()
+      const last = queue?.tenants?.lastBacklogId ?? MIN_ID
+      const id = equalIds(spared.last, MIN_ID) ? skipsTo : spared.after
+      return compareIds(id, last) < 0 || queue?.tenants?.ledger.accounts.size ? id : []
+    })
+    return ids.reduce(earlierId, this.stream.queue?.tenants?.lastBacklogId ?? MIN_ID)
   }
 
   /** Appends the entry `oldId` of `source`. @returns its ID, which is another only if that one is taken */

@@ -10,7 +10,8 @@ import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, type StreamId } from '../../machine/stream/stream-id.ts'
 import { inOrder } from '../store/in-order.ts'
 import { detached } from './past-keys.ts'
-import { type Placed, QUESTIONS_AT_ONCE, type Target } from './placement.ts'
+import type { Placed, Target } from './placed.ts'
+import { QUESTIONS_AT_ONCE } from './placement.ts'
 
 /** @param later the stream of a queue's delayed jobs */
 export function dropSchedule(later: Stream, id: StreamId): void {

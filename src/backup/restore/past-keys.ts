@@ -29,6 +29,8 @@ import { decodeRecord, isUnfinishedRecord } from '../../machine/stream/jobs/reco
 import { JobTable } from '../../machine/stream/jobs/table/job-table.ts'
 import { queueOfTable, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+import { noticeBacklogs } from '../../machine/stream/tenants/joining.ts'
+import { type BacklogName, backlogNameOf } from '../../machine/stream/tenants/names.ts'
 import { hasEntries, isTable } from './past-tables.ts'
 
 /** The partitioned queue to which a key belongs. */
@@ -50,6 +52,8 @@ export type PastKey = {
   readonly queue: PastQueue | null
   /** Only for a table: the streams of its queue that the backup does not have. */
   readonly absentStreams?: readonly string[]
+  /** Only for the backlog of a tenant. `hasQueue`: the backup has its queue, with tenants. */
+  readonly backlog?: (BacklogName & { readonly hasQueue: boolean }) | undefined
 }
 
 export type KeyFilter = {
@@ -126,6 +130,8 @@ function isOfQueue(stream: string, suffix: string, value: Value): boolean {
   if (suffix.startsWith('id:')) return holdsLocation(value)
   if (suffix.startsWith('job:')) return decodeRecord(stream, value) !== null
   if (isTable(value)) return tableKeyOf(stream) === companionOf(stream, suffix)
+  if (backlogNameOf(companionOf(stream, suffix) ?? '')?.queue === stream)
+    return value instanceof Stream
   return value instanceof Stream && /^(?:$|later$|dead$|dead:)/.test(suffix)
 }
 
@@ -141,6 +147,7 @@ export function detached<T extends PastKey>(key: T): T {
 /**
  * In the order in which the keys were made, which is the same in each replay. The streams of partitions, and of queues
  * with a table, come last, since clients use one as soon as it exists, and need its ids and records then.
+ * Backlogs follow them, since only their queues can tell which of their jobs are lost.
  */
 export function* pastKeys(
   machine: Machine,
@@ -159,6 +166,7 @@ export function* pastKeys(
     const parents = patterns === null ? null : parentsIn(keyspace, scope, matches)
     const database = keyspace.number
     const streams: PastKey[] = []
+    const backlogs: PastKey[] = []
     for (const record of scope.recordsIn(keyspace)) {
       if (slots[record.slot] !== 1 || scope.skips(database, record.key)) continue
       if (isDeadAt(record, time) && !isUnfinishedRecord(record)) continue
@@ -169,12 +177,24 @@ export function* pastKeys(
       if (only !== undefined && (only.database !== database || only.queue !== queue?.name)) continue
       if (!(matches(record.key) || parent || queue?.isWhole)) continue
       const key = { database, record, parent, queue }
-      if (comesLast(keyspace, key)) streams.push(key)
+      const backlog = backlogOf(keyspace, record)
+      if (record.value instanceof Stream && record.value.queue?.tenants)
+        noticeBacklogs({ state: keyspace, key: record.key, stream: record.value })
+      if (backlog !== undefined) backlogs.push({ ...key, backlog })
+      else if (comesLast(keyspace, key)) streams.push(key)
       else if (!isTable(record.value)) yield key
       else yield { ...key, absentStreams: absentStreamsOf(keyspace, record.key) }
     }
     yield* streams
+    yield* backlogs
   }
+}
+
+function backlogOf(keyspace: Keyspace, { key, value }: KeyRecord): PastKey['backlog'] {
+  const name = value instanceof Stream ? backlogNameOf(key) : null
+  if (name === null) return undefined
+  const queue = keyspace.inspect(name.queue)
+  return { ...name, hasQueue: queue instanceof Stream && Boolean(queue.queue?.tenants) }
 }
 
 function absentStreamsOf(keyspace: Keyspace, table: string): string[] {
@@ -237,7 +257,7 @@ function parentsIn(
   return parents
 }
 
-/** The matching queue of which `key` has ids, records or the delayed jobs. Those may be all it has. */
+/** The matching queue of which `key` has ids, records, a backlog or the delayed jobs. Those may be all it has. */
 function queueOf(
   keyspace: Keyspace,
   key: string,
@@ -248,6 +268,8 @@ function queueOf(
     const stream = key.slice(0, key.length - rest.length)
     return rest !== '' && isWanted(stream, matches) ? stream : null
   }
+  const fed = backlogNameOf(key)?.queue
+  if (fed !== undefined) return matches(fed) ? fed : null
   const isStream = (name: string | null): boolean =>
     name !== null && keyspace.inspect(name) instanceof Stream
   const isFound = (name: string): boolean =>

@@ -1,13 +1,11 @@
 // Decides what becomes of each key in the target, which may have a key of that name.
 
-import type { Database } from '../../base/database.ts'
-import { JOIN_LEVEL, PARTITIONS_LEVEL, TABLE_LEVEL } from '../../base/level.ts'
+import { JOIN_LEVEL, PARTITIONS_LEVEL, TABLE_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { counted, spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Executor } from '../../client/executor.ts'
 import { ask, streamFacts } from '../../load/target.ts'
-import type { TargetState } from '../../load/target-state.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
 import {
   companionOf,
@@ -18,10 +16,13 @@ import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
-import { inOrder } from '../store/in-order.ts'
-import type { LiveQueue, LiveQueues } from './live-queues.ts'
+import { activeTenantsOf } from '../../machine/stream/tenants/configuring.ts'
+import { backlogNameOf } from '../../machine/stream/tenants/names.ts'
+import type { LiveQueue } from './live-queues.ts'
 import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
+import { judgeBacklog, placeAll, type WithQueue } from './past-backlogs.ts'
 import { isList, type PastKey, type PastQueue, queuePartOf } from './past-keys.ts'
+import type { Conflict, Placed, Target } from './placed.ts'
 import { isTable, lackedBy, type Table } from './past-tables.ts'
 
 export const QUESTIONS_AT_ONCE = 256
@@ -34,46 +35,13 @@ const TWO_WAYS = '--rename puts the old value beside it, and --replace overwrite
 const IS_OLDER =
   'the live stream began before that of the backup, so the old entries cannot go in front. Let its jobs finish, delete it and restore again'
 const NO_TABLES = `a table of job ids needs cluster version ${TABLE_LEVEL}. Until you have upgraded the target and restored again, these ids can be added a second time, and their jobs are not found by them`
+const NO_TENANTS = `a queue with tenants needs cluster version ${TENANTS_LEVEL}. Upgrade the target, and restore again`
 const TABLE_IS_OLDER =
   'the live table of job ids began before that of the backup, so the old ids cannot go in front. Let the jobs of its queue finish, delete the queue and restore again'
 
-/** What is done with a key that the target has. A name has `%k` in place of the key. */
-export type Conflict = 'keep' | 'replace' | 'merge' | { readonly rename: string }
-
-export type Target = TargetState & {
-  /** Connects once for each database. */
-  readonly database: (database: Database) => Promise<Executor>
-  readonly queues: LiveQueues
-  /** It is the cluster of the backup. */
-  readonly isOwn: boolean
-}
-
-/** `name` is latin1 text. */
-export type Omission = { readonly database: Database; readonly name: string; readonly why: string }
-
-export type Placed = PastKey & {
-  /** In the target, as latin1 text. */
-  readonly name: string
-  /** `omitted`: it cannot be restored. `reshaped`: its queue comes in the form of the live one (reshape.ts). */
-  readonly fate: 'restored' | 'kept' | 'renamed' | 'replaced' | 'merged' | 'omitted' | 'reshaped'
-  /** The target has a stream of this name that has never had an entry. Without `--keys`: of any name. */
-  readonly meetsBlank?: boolean
-  /** Of a merged stream: how many come back. */
-  readonly entries?: number
-  /** A merged stream was trimmed, and not made again. */
-  readonly isTrimmed?: boolean
-  /** If the key is left out, this names the key or its queue, and gives the cause with its remedy. */
-  readonly omission?: Omission
-  readonly warning?: string | undefined
-  /** The target has the list of its partitioned queue. */
-  readonly isListed?: boolean
-  /** Its queue has lost only the list, so a partition that is kept lacks nothing. */
-  readonly lacksOnlyList?: boolean
-}
-
 /** For the load. A client may make a key after it was asked for, so only the shard decides. */
 export function ifExistsOf(
-  { fate, parent, queue, record }: Placed,
+  { fate, parent, queue, record, backlog, name }: Placed,
   { hasJoins }: Target,
   conflict: Conflict,
 ): IfExists {
@@ -81,7 +49,9 @@ export function ifExistsOf(
   const mayBeQueue = queue !== null || (hasJoins && record.value instanceof Stream)
   if (conflict === 'replace' && mayBeQueue && fate !== 'replaced') return 'join'
   if (conflict === 'replace' || (conflict === 'merge' && parent === null)) return conflict
-  return hasJoins && fate !== 'renamed' ? 'join' : 'keep'
+  // The copy of a queue may have drained its backlog since an earlier restore.
+  const feedsQueue = backlog !== undefined && backlogNameOf(name) !== null
+  return hasJoins && (fate !== 'renamed' || feedsQueue) ? 'join' : 'keep'
 }
 
 /** @param conflict null: the target is empty */
@@ -91,7 +61,7 @@ export function placed(
   conflict: Conflict | null,
 ): Iterable<Placed> | AsyncIterable<Placed> {
   if (conflict === null) return allRestored(keys, target)
-  return inOrder(keys, QUESTIONS_AT_ONCE, async key => {
+  return placeAll(keys, QUESTIONS_AT_ONCE, async key => {
     const misfit = misfitOf(key, target)
     return misfit ?? checked(await place(key, target, conflict), target)
   })
@@ -99,7 +69,7 @@ export function placed(
 
 /** Places the keys that reshape.ts has made. The live queue has their form, and keeps all that it has. */
 export function placedBeside(keys: Iterable<PastKey>, target: Target): AsyncIterable<Placed> {
-  return inOrder(keys, QUESTIONS_AT_ONCE, async key => ({
+  return placeAll(keys, QUESTIONS_AT_ONCE, async key => ({
     ...checked(await placeKey(key, target, 'keep'), target),
     isListed: true,
   }))
@@ -112,8 +82,8 @@ function* allRestored(keys: Iterable<PastKey>, target: Target): Generator<Placed
 }
 
 function fated(key: PastKey, fate: Placed['fate'], name = key.record.key): Placed {
-  const { database, record, parent, queue } = key
-  return { database, record, parent, queue, name, fate }
+  const { database, record, parent, queue, backlog } = key
+  return { database, record, parent, queue, backlog, name, fate }
 }
 
 function omitted(key: PastKey, why: string, name = key.record.key): Placed {
@@ -122,11 +92,14 @@ function omitted(key: PastKey, why: string, name = key.record.key): Placed {
 
 /** @returns null: the target can have such a key */
 function misfitOf(key: PastKey, { hasSlots, level }: Target): Placed | null {
-  const { database, queue } = key
+  const { database, queue, backlog, record } = key
   if (queue?.isWhole === true && level < PARTITIONS_LEVEL) {
     const why = `a partitioned queue needs cluster version ${PARTITIONS_LEVEL}. Upgrade the target, and restore again`
     return omitted(key, why, queue.name)
   }
+  const takesTurns = record.value instanceof Stream && activeTenantsOf(record.value) !== null
+  if (level < TENANTS_LEVEL && (takesTurns || backlog?.hasQueue === true))
+    return omitted(key, NO_TENANTS, queue?.name ?? backlog?.queue)
   if (level < TABLE_LEVEL && isTable(key.record.value)) return omitted(key, NO_TABLES)
   if (!hasSlots || database === 0) return null
   const why = `it is in database ${database}, and a cluster with slots has only 0. Restore it into a cluster without slots`
@@ -190,7 +163,12 @@ export function hasOtherForm(live: LiveQueue, count: number): boolean {
   return live.count !== null && live.count !== count
 }
 
-async function placeKey(key: PastKey, target: Target, conflict: Conflict): Promise<Placed> {
+async function placeKey(key: WithQueue, target: Target, conflict: Conflict): Promise<Placed> {
+  if (key.backlog !== undefined && target.level >= TENANTS_LEVEL) {
+    const copy = typeof conflict === 'string' ? '' : renamed(key, conflict.rename)
+    const verdict = await judgeBacklog(key, target, conflict, copy)
+    if (verdict !== null) return { ...fated(key, verdict.fate), ...verdict }
+  }
   const executor = await target.database(key.database)
   const typeOf = async (name: string): Promise<string> => {
     const bytes = Buffer.from(name, 'latin1')

@@ -25,6 +25,7 @@ import {
 import { lastingSettingsOf } from '../../machine/stream/jobs/conversion.ts'
 import { JOB_FIELDS, jobIdOf, WORKERS } from '../../machine/stream/jobs/format.ts'
 import type { JobLocation, JobRecord } from '../../machine/stream/jobs/job-record.ts'
+import { locationOf } from '../../machine/stream/jobs/location-text.ts'
 import { jobIdOfRequest } from '../../machine/stream/jobs/new-job.ts'
 import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
@@ -32,6 +33,15 @@ import { decodeRecord, encodeRecord } from '../../machine/stream/jobs/record.ts'
 import { isFinished, type TableRecord } from '../../machine/stream/jobs/table/table-record.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, formatId, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
+import {
+  anonymousId,
+  backlogNameOf,
+  isAnonymous,
+  scopedIdOf,
+  splitId,
+  tenantOf,
+} from '../../machine/stream/tenants/names.ts'
+import { tenantAt } from '../../machine/stream/tenants/tenant-name.ts'
 import { contentFrom, Text } from '../../machine/string/text.ts'
 import { entriesOf, MergedStream } from './merged-stream.ts'
 import { dropSchedule } from './namesakes.ts'
@@ -39,7 +49,12 @@ import { type PastKey, type QueueForm, type QueuePart, queuePartOf } from './pas
 import { hasEntries, isTable, NewTable, newestInAll, type Table } from './past-tables.ts'
 
 /** The companion that has the entry of a job, by the location in its record. */
-const SUFFIXES = { queue: '', done: '', later: 'later', dead: `dead:${WORKERS}` } as const
+const SUFFIXES: Partial<Record<JobLocation['location'], string>> = {
+  queue: '',
+  done: '',
+  later: 'later',
+  dead: `dead:${WORKERS}`,
+}
 const SHARES_DELAYS =
   'it shares the stream of its delayed jobs with another queue. Restore it into another cluster'
 const TOO_MANY_GROUPS = `its partitions have over ${limits.managedGroupsMax} groups. Restore it into another cluster`
@@ -86,7 +101,8 @@ class Reshaping {
   }
 
   run(sources: readonly Source[]): PastKey[] | string {
-    const streams = sources.filter(({ record }) => hasEntries(record.value))
+    const all = sources.filter(({ record }) => hasEntries(record.value))
+    const streams = all.filter(({ record }) => backlogNameOf(record.key) === null)
     const bySuffix = Map.groupBy(streams, ({ suffix }) => suffix as string)
     const made: PastKey[][] = []
     this.#findLinks(streams)
@@ -100,7 +116,22 @@ class Reshaping {
     for (const source of sources) if (source.suffix?.startsWith('job:')) this.#moveRecord(source)
     for (const source of sources) if (source.suffix?.startsWith('id:')) this.#moveId(source)
     const tables = this.#moveTables(sources.filter(({ record }) => isTable(record.value)))
-    return [...this.#settings(sources), ...this.#made.values(), ...tables, ...made.flat()]
+    const backlogs = all.flatMap(source => this.#moveBacklog(source))
+    return [
+      ...this.#settings(sources),
+      ...this.#made.values(),
+      ...tables,
+      ...made.flat(),
+      ...backlogs,
+    ]
+  }
+
+  /** All jobs of a tenant go to one partition, so its backlog stays as it is. */
+  #moveBacklog({ suffix, record }: Source): PastKey[] {
+    const tenant = backlogNameOf(record.key)?.tenant
+    if (tenant === undefined) return []
+    const key = this.#keyOf(this.#indexOf(tenant), suffix as string, record, record.value)
+    return [{ ...key, backlog: { queue: key.parent as string, tenant, hasQueue: true } }]
   }
 
   #keyOf(index: number, suffix: string, like: KeyRecord, value: Value): PastKey {
@@ -136,7 +167,14 @@ class Reshaping {
     const names = new Set(streams.flatMap(({ groups }) => groups.managed.map(([name]) => name)))
     if (names.size > limits.managedGroupsMax) return TOO_MANY_GROUPS
     const targets = this.#keys.map(
-      key => new MergedStream(key, streams, this.#to.count > 0, this.#level),
+      (key, index) =>
+        new MergedStream(
+          key,
+          streams,
+          this.#to.count > 0,
+          this.#level,
+          tenant => this.#indexOf(tenant) === index,
+        ),
     )
     if (suffix === '') this.#queues = targets.map(({ stream }) => stream)
     let turn = 0
@@ -147,7 +185,7 @@ class Reshaping {
       const isOwn = noted?.notes.get('@key') === from
       if (suffix === 'later' && noted !== null && !isOwn) return SHARES_DELAYS
       const own = noted?.own ?? entry
-      const word = orderOf(own) || jobIdOf(own) || noted?.notes.get('@name')
+      const word = tenantOf(own) || orderOf(own) || jobIdOf(own) || noted?.notes.get('@name')
       // A dead letter and a retry stay beside the entry that has died.
       const diedAs = isOwn ? idOf(noted.notes, '@id') : (this.#retried.get(oldName) ?? null)
       const earlier = diedAs === null ? undefined : this.#places.get(nameOf(from, '', diedAs))
@@ -168,7 +206,7 @@ class Reshaping {
       const entryId = target.add(source, entry.id, notes === null ? entry : withNotes(own, notes))
       if (name !== undefined) deliveryOf(target.stream).ends.name({ name, id: entryId })
       if (suffix === '' && earlier !== undefined) target.noteRetry(entryId, earlier.entryId)
-      if (jobIdOf(own) !== '' || this.#linked.has(oldName))
+      if (scopedIdOf(own) !== '' || this.#linked.has(oldName))
         this.#places.set(oldName, { index, entryId })
     }
     const like = (sources[0] as Source).record
@@ -187,6 +225,8 @@ class Reshaping {
 
   /** For a job whose entry is gone. Its former partition tells its order's, if the new count divides the old one. */
   #guessIndex(from: string, id: string): number {
+    const tenant = tenantIn(id)
+    if (tenant !== '') return this.#indexOf(tenant)
     const former = partitionOfKey(from)
     const { length } = this.#keys
     return former !== null && former.count % length === 0
@@ -244,7 +284,9 @@ class Reshaping {
   }
 
   #placeOf(from: string, { location, entryId }: JobLocation): Place | undefined {
-    return this.#places.get(nameOf(from, SUFFIXES[location as keyof typeof SUFFIXES], entryId))
+    const suffix = SUFFIXES[location]
+    if (suffix !== undefined) return this.#places.get(nameOf(from, suffix, entryId))
+    return { index: this.#indexOf(tenantAt(location) as string), entryId }
   }
 
   #moved(from: string, { location, entryId }: JobLocation): JobLocation {
@@ -284,6 +326,12 @@ class Reshaping {
     const made = this.#keyOf(0, '', source.record, textOf(text))
     return [{ ...made, record: { ...made.record, key } }]
   }
+}
+
+/** The tenant that the name of a record tells; '': none. */
+function tenantIn(id: string): string {
+  const first = isAnonymous(id) ? locationOf(id.slice(anonymousId('').length)) : null
+  return first === null ? splitId(id).tenant : (tenantAt(first.location) ?? '')
 }
 
 function orderOf(fields: EntryFields): string {

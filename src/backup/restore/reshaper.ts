@@ -12,7 +12,8 @@ import {
   type QueueForm,
   queuePartOf,
 } from './past-keys.ts'
-import { type Placed, placedBeside, type Target } from './placement.ts'
+import type { Placed, Target } from './placed.ts'
+import { placedBeside } from './placement.ts'
 import { reshape } from './reshape.ts'
 import type { SeenKeys } from './rounds.ts'
 

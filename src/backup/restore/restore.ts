@@ -33,7 +33,8 @@ import { LiveQueues } from './live-queues.ts'
 import { locate, momentOf, namingTimes, type Wanted } from './moment.ts'
 import { PastCluster, type Scopes } from './past-cluster.ts'
 import { type KeyFilter, pastKeys, queueIdOf } from './past-keys.ts'
-import { type Conflict, type Placed, placed, type Target } from './placement.ts'
+import type { Conflict, Placed, Target } from './placed.ts'
+import { placed } from './placement.ts'
 import { type Collection, isCollection } from './rebuild.ts'
 import { Reshaper } from './reshaper.ts'
 import { SeenKeys, separateRoundsOf } from './rounds.ts'
@@ -279,8 +280,8 @@ class Restore {
         (isOwn || verdict === 'lost') && !this.#selection.omits(queueIdOf(restored)),
     )
     const queues = streams.map(({ restored }) => {
-      const { queue, parent, record } = restored
-      return queue?.name ?? parent ?? targetKeysOf(record.key)[0] ?? record.key
+      const { queue, parent, backlog, record } = restored
+      return queue?.name ?? parent ?? backlog?.queue ?? targetKeysOf(record.key)[0] ?? record.key
     })
     const names = [...new Set(queues)].sort()
     if (names.length === 0) return null

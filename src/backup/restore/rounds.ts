@@ -44,7 +44,9 @@ export class SeenKeys {
   readonly #rounds = new Map<string, number>()
 
   /** Notes the key. @returns false: an earlier round had it, in a newer state */
-  isNew({ database, record }: PastKey): boolean {
+  isNew({ database, record, backlog }: PastKey): boolean {
+    // A backlog may come only with its queue, and its shard takes no job twice.
+    if (backlog !== undefined) return true
     const name = `${database} ${record.number} ${record.key}`
     const first = this.#rounds.get(name)
     if (first === undefined && this.#rounds.size < SEEN_MAX) this.#rounds.set(name, this.round)

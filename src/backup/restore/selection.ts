@@ -16,7 +16,7 @@ import {
   type Unit,
   unitsOf,
 } from './forecast.ts'
-import type { Placed } from './placement.ts'
+import type { Placed } from './placed.ts'
 import type { Reshaper } from './reshaper.ts'
 
 /** The name of a load has room for so many tags. A target that is still too small is the wrong one. */

@@ -36,14 +36,8 @@ import {
   queuePartOf,
 } from './past-keys.ts'
 import { hasEntries } from './past-tables.ts'
-import {
-  type Conflict,
-  hasOtherForm,
-  ifExistsOf,
-  type Placed,
-  placed,
-  type Target,
-} from './placement.ts'
+import type { Conflict, Placed, Target } from './placed.ts'
+import { hasOtherForm, ifExistsOf, placed } from './placement.ts'
 import { type Collection, commandsOf, isCollection } from './rebuild.ts'
 import { CHANGED, type ForeignQueue, type Reshaper } from './reshaper.ts'
 import type { SeenKeys } from './rounds.ts'

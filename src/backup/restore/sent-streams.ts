@@ -1,15 +1,16 @@
 // Remembers the streams that a restore has sent to a cluster with clients, and finds those that have not arrived.
 
 import type { Database } from '../../base/database.ts'
-import { LIVE_RESTORE_LEVEL } from '../../base/level.ts'
-import { streamFacts } from '../../load/target.ts'
+import { LIVE_RESTORE_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
+import { backlogGaps, streamFacts } from '../../load/target.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { isBlank } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, type StreamId } from '../../machine/stream/stream-id.ts'
 import { inOrder } from '../store/in-order.ts'
 import type { QueueForm } from './past-keys.ts'
-import { type Placed, QUESTIONS_AT_ONCE, type Target } from './placement.ts'
+import type { Placed, Target } from './placed.ts'
+import { QUESTIONS_AT_ONCE } from './placement.ts'
 
 export type SentStream = {
   readonly database: Database
@@ -21,6 +22,8 @@ export type SentStream = {
   readonly origin: StreamId | null
   /** The size of the stream's entries. */
   readonly bytes: number
+  /** Only for a backlog: its first and its last job. */
+  readonly ends: readonly [StreamId, StreamId] | null
 }
 
 export class SentStreams {
@@ -37,7 +40,17 @@ export class SentStreams {
     const isJoined = this.#target.hasJoins && (fate === 'restored' || fate === 'merged')
     if (!(value instanceof Stream) || value.jobIndex !== null || !isJoined || expiry !== 0) return
     const origin = isBlank(value) ? null : value.lineage.origin
-    this.#streams.push({ database, name, from, to, origin, bytes: value.length && value.bytes })
+    const isBacklog = key.backlog !== undefined && this.#target.level >= TENANTS_LEVEL
+    const ends = isBacklog ? ([value.firstId(), value.topId()] as const) : null
+    this.#streams.push({
+      database,
+      name,
+      from,
+      to,
+      origin,
+      ends,
+      bytes: value.length && value.bytes,
+    })
   }
 
   /** Forgets all streams so far. @param mayMiss false: the shards have taken every key */
@@ -53,8 +66,15 @@ export class SentStreams {
   }
 
   /** A stream that was joined has the origin of its old copy. */
-  async #hasArrived({ database, name, to, origin }: SentStream): Promise<boolean> {
+  async #hasArrived({ database, name, to, origin, ends }: SentStream): Promise<boolean> {
     const target = this.#target
+    // A backlog may be drained by now, so its queue tells.
+    if (ends !== null) {
+      const gaps = await backlogGaps(await target.database(database), target, database, name)
+      return !gaps?.some(
+        ({ after, last }) => compareIds(after, ends[1]) < 0 && compareIds(ends[0], last) <= 0,
+      )
+    }
     // Earlier levels take the delayed jobs of a plain queue also if its name has partitions.
     const isInDoubt =
       target.level < LIVE_RESTORE_LEVEL && to?.count === 0 && name === laterKeyOf(to.name)

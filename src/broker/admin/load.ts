@@ -1,12 +1,13 @@
 // SLOTCAST LOAD: brings keys into the cluster (docs/internals/load.md).
 //
-// Any node answers for the load as a whole. PUT, STREAM, and STATUS of a shard, are for the leader of that shard.
+// Any node answers for the load as a whole. PUT, STREAM, GAPS, and STATUS of a shard, are for the leader of that shard.
 
 import type { Argv } from '../../base/argv.ts'
 import { isDatabase } from '../../base/database.ts'
 import { REDIS_8_LEVEL } from '../../base/level.ts'
 import type { Ms, ShardId } from '../../base/types.ts'
 import type { CommandInfo } from '../../machine/command.ts'
+import { gapsAt } from '../../machine/load/backlogs.ts'
 import { addsData, RESTORE_PREFIX } from '../../machine/load/frames.ts'
 import { loadCommand } from '../../machine/load/steps.ts'
 import {
@@ -43,7 +44,7 @@ const FIRST_PIECE = 7
 const PIECES_MAX = 3
 
 const syntaxError = fail(
-  'ERR syntax error: SLOTCAST LOAD BEGIN name [SHARED] | PUT load attempt shard number frames | STATUS [shard] | STREAM shard database key | END load | ABORT load',
+  'ERR syntax error: SLOTCAST LOAD BEGIN name [SHARED] | PUT load attempt shard number frames | STATUS [shard] | STREAM shard database key | GAPS shard database key | END load | ABORT load',
 )
 const needsAllKeys = fail('NOPERM A load needs the right to read and write all keys')
 
@@ -56,13 +57,14 @@ export const runLoad: RunCommand<LoadContext> = (context, session, argv, positio
     return atLeader(ports, session, position, numberAt(argv, 3), ({ replica, machine }) =>
       replica.requests.read(session, position, { run: () => shardStatusOf(machine) }, false),
     )
-  if (argv.is(2, 'STREAM') && argv.count === 6 && isDatabase(numberAt(argv, 4))) {
+  const factsOf = argv.is(2, 'STREAM') ? streamOf : argv.is(2, 'GAPS') ? gapsOf : null
+  if (factsOf !== null && argv.count === 6 && isDatabase(numberAt(argv, 4))) {
     const [database, key] = [numberAt(argv, 4), argv.latin1(5)]
     return atLeader(ports, session, position, numberAt(argv, 3), ({ replica, machine }) =>
       replica.requests.read(
         session,
         position,
-        { run: () => streamOf(machine, database, key) },
+        { run: () => factsOf(machine, database, key) },
         false,
       ),
     )
@@ -207,6 +209,16 @@ function streamOf({ keyspace }: MachinePort, database: number, key: string): Rep
     maxbytes: maxBytes,
     policy,
   })
+}
+
+/** What a tool needs to foresee the load of a backlog. See `gapsAt`. */
+function gapsOf({ keyspace }: MachinePort, database: number, key: string): Reply {
+  const state = keyspace.databases.find(({ number }) => number === database)
+  const gaps = state === undefined ? null : gapsAt(state, key)
+  if (gaps === null) return NULL
+  return array(
+    gaps.map(({ after, last }) => record({ after: formatId(after), last: formatId(last) })),
+  )
 }
 
 function shardStatusOf({ load, size }: MachinePort): Reply {

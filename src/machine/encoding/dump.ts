@@ -22,6 +22,7 @@ import {
   type Level,
   REDIS_8_LEVEL,
   SHARED_QUEUES_LEVEL,
+  TENANTS_LEVEL,
 } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { VALUE_TYPES, type Value, type ValueType } from '../keys/value.ts'
@@ -207,6 +208,7 @@ function readStream(reader: Reader, level: Level): Stream | null {
   const builder = new StreamBuilder()
   builder.level = EXTENTS_LEVEL
   builder.takesQueue = level >= SHARED_QUEUES_LEVEL
+  builder.takesTenants = level >= TENANTS_LEVEL
   while (reader.left > 0) {
     const part = reader.inner(reader.u32())
     if (reader.flaw !== null || builder.read(part) !== null) return null

@@ -12,6 +12,7 @@ import {
 import type { AnyValue } from '../keys/value-types.ts'
 import { DURATION_DEFAULT, MAXSIZE_DEFAULT } from '../stream/idempotence.ts'
 import type { Stream } from '../stream/stream.ts'
+import { backlogNameOf } from '../stream/tenants/names.ts'
 
 const KEYS_NAMED = 10
 const KEY_CHARACTERS_MAX = 100
@@ -22,6 +23,7 @@ const TEXTS = {
   streamSettings: 'streams would lose their settings, and redrives would stop',
   entryExpiry: 'entries with a TTL would stay for ever',
   delay: 'delayed and recurring entries would stay in these keys and never arrive',
+  backlog: 'jobs in the backlogs of tenants would stay in these keys and never reach their queues',
   released: `released entries become pending for the consumer ${STAND_IN} (RDB version ${WHOLE_STREAM_VERSION} keeps them)`,
   idempotence: `streams would forget their IDMP records and settings (RDB version ${WHOLE_STREAM_VERSION} keeps them)`,
   disputed:
@@ -75,6 +77,7 @@ export class Losses {
   /** `note` for a stream, which may lack its entries. @param isDisputed see `hasDisputedWord` */
   noteStream(key: Buffer, stream: Stream, isDisputed: boolean, version: number, now: Ms): void {
     for (const kind of lossesOfStream(stream, isDisputed, version, now)) this.#add(kind, key)
+    if (backlogNameOf(key.latin1Slice()) !== null) this.#add('backlog', key)
   }
 
   #add(kind: LossKind, key: Buffer): void {

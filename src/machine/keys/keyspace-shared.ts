@@ -1,6 +1,6 @@
 // What all databases of a shard share: the time and the entry of the commands that run, and who is told of changes.
 //
-// Only `blockEntries`, `scriptTime` and `stopsTime` are replicated state.
+// Only `blockEntries`, `scriptTime`, `stopsTime` and `load` are replicated state.
 
 import type { Database } from '../../base/database.ts'
 import type { Grant } from '../../base/grant.ts'
@@ -55,6 +55,8 @@ export class KeyspaceShared {
   scriptTime: Micros = 0
   /** An exclusive load is open: nothing expires, and no alarm rings. Its source may have renewed a lock already. */
   stopsTime = false
+  /** The load that is open beside clients; 0: none. */
+  load = 0
   /** The qualified keys (base/database.ts) that changed in a way that may end a wait. */
   readonly touched = new TouchedKeys()
   readonly wokenRead = new WokenRead()

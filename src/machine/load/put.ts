@@ -5,7 +5,12 @@
 import { Argv } from '../../base/argv.ts'
 import { Reader } from '../../base/bytes.ts'
 import { type Database, isDatabase, parseMarked } from '../../base/database.ts'
-import { JOIN_LEVEL, LIVE_RESTORE_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import {
+  JOIN_LEVEL,
+  LIVE_RESTORE_LEVEL,
+  SHARED_QUEUES_LEVEL,
+  TENANTS_LEVEL,
+} from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { SLOT_COUNT, slotOf, slotOfKey } from '../../base/slot.ts'
 import { type Ranges, readRanges } from '../../base/slot-ownership.ts'
@@ -34,6 +39,7 @@ import { groupsFit, Join } from '../stream/join.ts'
 import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
+import { loadBacklog, placeQueue } from './backlogs.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
 import { OpenKey } from './open-key.ts'
 import { loadQueueKey } from './queue-names.ts'
@@ -165,7 +171,9 @@ export class Put {
     const given = open.head.expiry
     const expiry = level < SHARED_QUEUES_LEVEL ? given : expiryInLoad({ key, value }, given, now)
     const guardsNames = level >= LIVE_RESTORE_LEVEL && (ifExists === 'join' || ifExists === 'merge')
-    const isTaken = guardsNames ? loadQueueKey(keyspace, key, value, level) : null
+    const isTaken =
+      (guardsNames ? loadQueueKey(keyspace, key, value, level) : null) ??
+      (level < TENANTS_LEVEL ? null : loadBacklog(keyspace, open.head, value, this.#at))
     if (isTaken !== null) {
       state[isTaken ? 'loaded' : 'kept'] += 1
       return null
@@ -178,6 +186,7 @@ export class Put {
       state.kept += 1
       return ifExists === 'fail' ? 'it exists already' : null
     }
+    if (!exists || ifExists === 'replace') placeQueue(keyspace, key, value, ifExists === 'replace')
     keyspace.notify(EVENT.GENERIC, 'restore', key)
     state.loaded += 1
     return null

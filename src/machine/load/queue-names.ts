@@ -15,6 +15,7 @@ import {
   unlistedCountOf,
 } from '../stream/jobs/partition-list.ts'
 import { merged, storedSettingsIn, utf8Of } from '../stream/jobs/queue-settings.ts'
+import { backlogNameOf } from '../stream/tenants/names.ts'
 
 /**
  * Decides on a key that is loaded with `join` or `merge`, from LIVE_RESTORE_LEVEL on.
@@ -30,8 +31,9 @@ export function loadQueueKey(
   const count = partitionCountOf(key, value)
   if (count > 0) return isUnused(state, key) && claim(state, key, count, level)
   if (value.type !== 'stream') return null
-  // No worker would get the jobs of a plain queue, or its delayed ones, beside partitions.
-  return [key, ...targetKeysOf(key)].some(name => hasPartitions(state, name)) ? false : null
+  // No worker would get the jobs of a plain queue, or those of its companions, beside partitions.
+  const names = [backlogNameOf(key)?.queue ?? key, ...targetKeysOf(key)]
+  return names.some(name => hasPartitions(state, name)) ? false : null
 }
 
 function hasPartitions(state: Keyspace, name: string): boolean {

@@ -92,6 +92,7 @@ export class ShardLoad {
   become(state: LoadState): void {
     this.#state = state
     this.#keyspace.shared.stopsTime = state.isExclusive
+    this.#keyspace.shared.load = state.phase === 'shared' ? state.id : 0
   }
 
   apply(step: LoadStep, level: Level, applyFrames: ApplyFrames): Reply {

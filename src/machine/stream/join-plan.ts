@@ -14,6 +14,11 @@ import { compareIds, earlierId, equalIds, MIN_ID, previousId, type StreamId } fr
 const RENUMBERED_MAX = 10_000
 const RENUMBERED_BYTES_MAX = 2 * limits.commandBytesMax
 
+const IDS_REUSED: MergeObstacle = {
+  why: 'it was made again, and has given some of the old IDs to new entries',
+  options: [],
+}
+
 /** What decides a join on the side of the live stream. */
 export type JoinFacts = Omit<Lineage, 'skips'> &
   Pick<Stream, 'length' | 'bytes' | 'lastId'> & {
@@ -71,17 +76,22 @@ export function planJoin(
   const edge = earlierId(earlierId(lostTo ?? live.trimmedTo, old.lastId), free)
   const front = Stream.of(old, Runs.of(old.runs.upTo(edge)), [], null)
   if (!isAnew && front.length === 0) return null
-  if (isAnew && front.length < old.length && !mayRenumber(live, old, front))
-    return {
-      why: 'it was made again, and has given some of the old IDs to new entries',
-      options: [],
-    }
+  if (isAnew && front.length < old.length && !mayRenumber(live, old, front)) return IDS_REUSED
   const plan = { isAnew, edge, front }
   if (live.isBlank || live.retention.policy === 'acked' || old.length === 0) return plan
   const obstacle = undoesTrim
     ? trimObstacle(live, live.retention, isAnew ? old : front, now)
     : obstacleToWork(live, live.retention, old)
   return obstacle ?? plan
+}
+
+/** Puts the jobs that a backlog has lost in front of those that it has. */
+export function planBacklogJoin(live: JoinFacts, lost: Stream): JoinPlan | MergeObstacle {
+  const free = live.length === 0 ? lost.lastId : (previousId(live.firstId) ?? MIN_ID)
+  const edge = earlierId(lost.lastId, free)
+  const front = Stream.of(lost, Runs.of(lost.runs.upTo(edge)), [], null)
+  const fits = front.length === lost.length || mayRenumber({ ...live, isTimed: true }, lost, front)
+  return fits ? { isAnew: true, edge, front } : IDS_REUSED
 }
 
 /** The highest old ID that is below all that the live stream has had; null: it was not made anew. */

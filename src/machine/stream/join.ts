@@ -33,6 +33,7 @@ import {
   MIN_ID,
   type StreamId,
 } from './stream-id.ts'
+import { joinTenants } from './tenants/joining.ts'
 
 /** An old entry above the edge, which was appended as `last`. */
 type Renumbered = IdRange & { readonly oldId: StreamId }
@@ -142,6 +143,7 @@ export class Join {
       joinSettings(live.groups, name, group)
     }
     if (old.queue !== null) this.#joinQueue(old.queue)
+    joinTenants(this.#step, old)
     live.trail ??= old.trail
   }
 

@@ -53,6 +53,8 @@ export class StreamBuilder implements Builder<Stream> {
   level: Level = LEVELS.max
   /** A dump has the settings of a queue, although its other parts are those of an earlier level. */
   takesQueue = false
+  /** The same for the tenants of a queue and of its groups. */
+  takesTenants = false
   /** A load makes it from the blocks. */
   jobIndex: JobIndex | null = null
   #queue: QueueState | null = null
@@ -73,6 +75,10 @@ export class StreamBuilder implements Builder<Stream> {
   /** Number of blocks that the head announces, without those that were taken. */
   get blockCount(): number {
     return this.#blockCount
+  }
+
+  get #knowsTenants(): boolean {
+    return this.takesTenants || this.level >= TENANTS_LEVEL
   }
 
   get #sharesQueues(): boolean {
@@ -107,12 +113,7 @@ export class StreamBuilder implements Builder<Stream> {
     if (part === PART_JOBS && this.level >= TABLE_LEVEL) return this.#readJobIndex(reader)
     if (part !== PART_QUEUE || (this.level < JOBS_LEVEL && !this.takesQueue))
       return `part ${part} of a stream is unknown here`
-    const queue = QueueState.read(
-      reader,
-      this.#queue,
-      this.#sharesQueues,
-      this.takesQueue || this.level >= TENANTS_LEVEL,
-    )
+    const queue = QueueState.read(reader, this.#queue, this.#sharesQueues, this.#knowsTenants)
     if (typeof queue === 'string') return queue
     this.#queue = queue
     return null
@@ -193,7 +194,7 @@ export class StreamBuilder implements Builder<Stream> {
     this.#name = name
     this.#group = new GroupBuilder()
     this.#group.management.isShared = this.#sharesQueues
-    this.#group.management.knowsTenants = this.level >= TENANTS_LEVEL
+    this.#group.management.knowsTenants = this.#knowsTenants
     return flaw
   }
 

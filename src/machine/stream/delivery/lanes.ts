@@ -145,6 +145,16 @@ export class Lanes {
     return rows.valid && rows.word(1) === hash ? rows.id() : null
   }
 
+  /** Whether the entry `id` can be the active one of its lane. A later one that has not started is held for it. */
+  makesWayFor(id: StreamId, hash: number): boolean {
+    const head = this.headOf(hash)
+    if (head === null) return true
+    if (compareIds(head, id) <= 0 || this.stateOf(head) !== 'ready') return false
+    this.#setStateHere('held')
+    this.#countReadyHere(head, -1)
+    return true
+  }
+
   /** @param hash null: the entry has no order @returns false: the entry is in a lane already, and stays as it is */
   add(id: StreamId, hash: number | null, state: LaneState, tenantNumber = 0): boolean {
     if (!this.#byId.place(id)) return false

@@ -50,7 +50,7 @@ export function seek(step: DeliveryStep, group: Group, id: StreamId): void {
   stream.groups.place(group, id, isBack)
   const [turns, tenants] = [group.turns, stream.queue?.tenants]
   if (turns && tenants)
-    turns.skipsTo = compareIds(id, stream.lastId) < 0 ? MIN_ID : tenants.lastBacklogId
+    turns.skipTo(compareIds(id, stream.lastId) < 0 ? MIN_ID : tenants.lastBacklogId)
   const { pending } = group
   const failed: StreamId[] = []
   for (pending.seek(id); pending.valid; pending.next())

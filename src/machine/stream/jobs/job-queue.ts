@@ -14,7 +14,7 @@ import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
-import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, equalIds, type StreamId } from '../stream-id.ts'
 import { backlogIdOf, tenantOf } from '../tenants/names.ts'
 import { tenantAt } from '../tenants/tenant-name.ts'
 import { type JobState, WORKERS } from './format.ts'
@@ -128,7 +128,7 @@ export class JobQueue {
   ): Standing | null {
     if (location === 'queue') return this.#inQueue(stream, entry.id)
     if (tenantAt(location) === null) return this.#inCompanion(stream, entry, location === 'dead')
-    const isPassed = compareIds(entry.id, this.group?.turns?.skipsTo ?? MIN_ID) <= 0
+    const isPassed = this.group?.turns?.skips(entry.id) === true
     return isPassed ? null : { state: 'waiting' }
   }
 

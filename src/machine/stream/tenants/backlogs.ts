@@ -66,6 +66,11 @@ export function backlogCountOf(state: Keyspace, queue: string): number {
   return count
 }
 
+/** Whether a restore has brought the queue and not yet the old backlog of `tenant`, whose jobs go first. */
+export function awaitsLoad({ shared }: Keyspace, { queue }: Stream, tenant: string): boolean {
+  return queue?.tenants?.ledger.awaits(tenant, shared.load) === true
+}
+
 /** Where the next job of `tenant` goes. It changes nothing. */
 export function locationFor(
   state: Keyspace,
@@ -74,7 +79,9 @@ export function locationFor(
 ): JobLocation['location'] {
   if (tenant === '' || backlogKeyOf(queue, tenant) === null) return 'queue'
   const stream = state.peek(queue)
-  const hasRoom = stream?.type !== 'stream' || roomIn(stream, tenant, 'add') > 0
+  const hasRoom =
+    stream?.type !== 'stream' ||
+    (roomIn(stream, tenant, 'add') > 0 && !awaitsLoad(state, stream, tenant))
   return hasRoom && backlogIn(state, queue, tenant) === null ? 'queue' : backlogLocationOf(tenant)
 }
 
@@ -93,8 +100,10 @@ export function appendToBacklog(
   if (idAt(tenants.lastBacklogId, queue.at.now) === null) return idsExhausted
   const backlog = targetOf(queue, backlogKeyOf(queue.key, tenant) as string)
   if (isError(backlog)) return backlog
+  tenants.ledger.notice(tenant, backlog.stream, tenants.lastBacklogId)
   backlog.stream.lastId = laterId(backlog.stream.lastId, tenants.lastBacklogId)
   tenants.lastBacklogId = append(backlog, fields)
+  if (backlog.stream.length === 1) tenants.ledger.noteFront(tenant, backlog.stream)
   queue.state.noteChange(queue.key)
   return tenants.lastBacklogId
 }

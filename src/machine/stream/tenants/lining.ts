@@ -8,7 +8,7 @@ import type { EntryFields } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import type { Stream } from '../stream.ts'
-import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { tenantsOf } from './configuring.ts'
 import { backlogIdOf, tenantOf } from './names.ts'
 import { TENANT_BYTES, type Turns } from './turns.ts'
@@ -32,8 +32,10 @@ export function enterLine(
   const order = hashOf(lanes, entry, settings.orderBy)
   // An ordering key belongs to its tenant.
   const hash =
-    order === null || name === '' ? order : (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], name)) >>> 0
-  const state = hash === null || lanes.headOf(hash) === null ? 'ready' : 'held'
+    order === null || name === ''
+      ? order
+      : (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], name)) >>> 0
+  const state = hash === null || lanes.makesWayFor(id, hash) ? 'ready' : 'held'
   if (lanes.add(id, hash, state, tenant.number)) group.references?.note(id, group.number)
   return state
 }
@@ -56,7 +58,7 @@ export class Lining {
   isSkipped(id: StreamId, entry: EntryFields): boolean {
     const { skipsTo } = this.#turns
     const from = equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
-    if (from === null || compareIds(from, skipsTo) > 0) return false
+    if (from === null || !this.#turns.skips(from)) return false
     return (this.#step.stream.delivery?.redrives.groupOf(id) ?? null) === null
   }
 

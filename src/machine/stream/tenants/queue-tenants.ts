@@ -1,14 +1,16 @@
 // What a queue knows of its tenants, beside the turns of each group (turns.ts). In snapshots:
 //
-//   head   := 0, u8 is on, u8 has moved ids, defaults, ID of the frontier, last ID of the backlogs
+//   head   := 0, u8 is on, u8 has moved ids, defaults, ID of the frontier, last ID of the backlogs, load
 //   own    := 1, list of: name, limits
 //   unread := 2, list of: name, count
+//   ledger := 3, list of accounts (backlog-ledger.ts)
 
 import type { Reader } from '../../../base/bytes.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfList, readId, readList, writeId } from '../../encoding/tagged-parts.ts'
 import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { BacklogLedger } from './backlog-ledger.ts'
 import { NO_LIMITS, type OwnLimits, readLimits, type TenantLimits, writeLimits } from './limits.ts'
 import { tenantFault } from './tenant-name.ts'
 
@@ -17,7 +19,7 @@ export const CONFIGURED_MAX = 10_000
 /** Approximate memory of a tenant in one of the maps. */
 export const NAMED_BYTES = 192
 
-const [HEAD, OWN, UNREAD] = [0, 1, 2]
+const [HEAD, OWN, UNREAD, LEDGER] = [0, 1, 2, 3]
 
 export class QueueTenants {
   /** A job has had a tenant, so the groups take turns. */
@@ -30,6 +32,7 @@ export class QueueTenants {
   frontier: StreamId = MIN_ID
   /** No backlog has had a higher ID. So an entry names one job, although empty backlogs are deleted. */
   lastBacklogId: StreamId = MIN_ID
+  ledger = new BacklogLedger()
   /** The entries of each tenant behind the frontier. Removals leave them too high, until a group reaches the end. */
   #unread = new Map<string, number>()
   #unreadCount = 0
@@ -80,7 +83,7 @@ export class QueueTenants {
   }
 
   memoryBytes(): number {
-    return (2 + this.own.size + this.#unread.size) * NAMED_BYTES
+    return (2 + this.own.size + this.#unread.size + 2 * this.ledger.accounts.size) * NAMED_BYTES
   }
 
   /** The part that DUMP writes. */
@@ -98,6 +101,7 @@ export class QueueTenants {
   copy(): QueueTenants {
     const copy = this.definition()
     copy.frontier = this.frontier
+    copy.ledger = this.ledger.copy()
     copy.#unread = new Map(this.#unread)
     copy.#unreadCount = this.#unreadCount
     return copy
@@ -110,6 +114,7 @@ export class QueueTenants {
   *#parts(): SnapshotParts {
     const { isOn, hasMovedIds, defaults, frontier, lastBacklogId } = this
     const [own, unread] = [[...this.own], [...this.#unread]]
+    const [load, accounts] = [this.ledger.load, [...this.ledger.accounts]]
     const { writer } = yield
     writer.u8(HEAD)
     writer.u8(Number(isOn))
@@ -117,6 +122,7 @@ export class QueueTenants {
     writeLimits(writer, defaults)
     writeId(writer, frontier)
     writeId(writer, lastBacklogId)
+    writer.varint(load)
     yield* partsOfList(OWN, own, (out, [name, limits]) => {
       out.latin1(name)
       writeLimits(out, limits)
@@ -125,6 +131,7 @@ export class QueueTenants {
       out.latin1(name)
       out.varint(count)
     })
+    yield* partsOfList(LEDGER, accounts, BacklogLedger.write)
   }
 
   /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
@@ -133,6 +140,7 @@ export class QueueTenants {
     if (before === null) return tag === HEAD ? readHead(reader) : 'tenants begin with their head'
     if (tag === OWN) return readList(reader, () => before.#readOwn(reader)) ?? before
     if (tag === UNREAD) return readList(reader, () => before.#readUnread(reader)) ?? before
+    if (tag === LEDGER) return readList(reader, () => before.ledger.read(reader)) ?? before
     return `part ${tag} of a queue's tenants is unknown here`
   }
 
@@ -159,6 +167,7 @@ function readHead(reader: Reader): QueueTenants | string {
   const defaults = readLimits(reader)
   tenants.frontier = readId(reader)
   tenants.lastBacklogId = readId(reader)
+  tenants.ledger.load = reader.count()
   if (defaults === null) return 'the limits of tenants are within their bounds'
   tenants.defaults = defaults
   return tenants

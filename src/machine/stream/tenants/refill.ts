@@ -23,7 +23,7 @@ import { foreseeMovingJobs } from '../jobs/table/forecasts.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, formatId, idAt, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
-import { noteEntered } from './backlogs.ts'
+import { awaitsLoad, noteEntered } from './backlogs.ts'
 import { tenantsOf } from './configuring.ts'
 import { BACKLOG_FIELDS, type BacklogName, backlogNameOf, scopedIdOf } from './names.ts'
 import { roomIn, windowLimits } from './window.ts'
@@ -49,7 +49,8 @@ export function refillOf(
 ): Refill | Ms {
   const { queue, tenant } = backlogNameOf(key) as BacklogName
   const stream = state.inspect(queue)
-  const room = stream?.type === 'stream' ? roomIn(stream, tenant, isFull ? 'drain' : 'refill') : 0
+  const takesJobs = stream?.type === 'stream' && !awaitsLoad(state, stream, tenant)
+  const room = takesJobs ? roomIn(stream, tenant, isFull ? 'drain' : 'refill') : 0
   const count = Math.min(room, backlog.length)
   if (room === 0 && backlog.length > 0)
     return now + LOOK_MS + state.table.backlogs.of(queue).size * LOOK_MS_PER_BACKLOG
@@ -117,11 +118,14 @@ function apply(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const queue = state.has(wanted.queue)
     ? targetOf({ state, at, budget: new TaskBudget() }, wanted.queue)
     : null
-  if (queue !== null && !isError(queue)) {
-    const moved = moveAll(queue, tenant, frontOf(wanted))
+  if (queue !== null && !isError(queue) && !awaitsLoad(state, queue.stream, tenant)) {
     const tenants = tenantsOf(queue.stream)
+    tenants.ledger.notice(tenant, backlog, tenants.lastBacklogId)
+    const moved = moveAll(queue, tenant, frontOf(wanted))
     tenants.lastBacklogId = laterId(tenants.lastBacklogId, backlog.lastId)
     backlog.trim(backlog.length - moved, null, false, 0)
+    tenants.ledger.noteFront(tenant, backlog)
+    state.noteChange(queue.key)
     state.shared.strain += moved * JOB_WORK
     state.noteChange(key)
     state.alarms.set(key, at.now)

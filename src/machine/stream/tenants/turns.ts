@@ -6,7 +6,8 @@
 // The group and its lanes report each change of an entry, and the tenant is then *filed* anew. They do not tell the
 // time, so only a read makes a tenant eligible that has waited for one. In snapshots:
 //
-//   head    := 0, clock, serial, next number, time of the last read, ID up to which backlogs are skipped
+//   head    := 0, clock, serial, next number, time of the last read, ID up to which backlogs are skipped,
+//              ID before and last ID of those that are spared
 //   tenants := 1, list of tenants (tenant.ts)
 
 import type { Reader } from '../../../base/bytes.ts'
@@ -16,7 +17,8 @@ import { partsOfList, readId, readList, writeId } from '../../encoding/tagged-pa
 import { Heap } from '../../heap.ts'
 import { afterDeliveries, NO_DEBT } from '../delivery/delivery-rate.ts'
 import { DeliveryOrder } from '../groups/delivery-order.ts'
-import { type Half, MIN_ID, type StreamId } from '../stream-id.ts'
+import type { IdRange } from '../lineage.ts'
+import { compareIds, type Half, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { TenantLimits } from './limits.ts'
 import {
   NUMBER_END,
@@ -33,6 +35,8 @@ export const TENANT_BYTES = 768
 const STRIDE = 720_720
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const turnLimits = { clockEnd: TURN_END / 2, wakesMax: 20_000 }
+
+const NONE_SPARED: IdRange = { after: MIN_ID, last: MIN_ID }
 
 const NEVER = Number.POSITIVE_INFINITY
 const [HEAD, TENANTS] = [0, 1]
@@ -53,6 +57,8 @@ const byTime = (a: Tenant, b: Tenant): number => a.wakesAt - b.wakesAt
 export class Turns {
   /** The group passes over the jobs that had an ID up to this in a backlog, because it has sought beyond them. */
   skipsTo: StreamId = MIN_ID
+  /** It gets those with these IDs all the same, because a restore has brought them since. */
+  spared: IdRange = NONE_SPARED
   /** The entries in the lines of all tenants. */
   linedCount = 0
   /** The tenants that have lost a waiting job, so that their backlogs may be needed. Not part of the state. */
@@ -73,6 +79,18 @@ export class Turns {
   #startable = 0
   /** While rows are counted anew, no tenant is filed. */
   #isCounting = false
+
+  /** Whether the group passes over the job that has or had this ID in a backlog. */
+  skips(id: StreamId): boolean {
+    const isSpared = compareIds(id, this.spared.after) > 0 && compareIds(id, this.spared.last) <= 0
+    return compareIds(id, this.skipsTo) <= 0 && !isSpared
+  }
+
+  /** The group has sought. */
+  skipTo(id: StreamId): void {
+    this.skipsTo = id
+    this.spared = NONE_SPARED
+  }
 
   get size(): number {
     return this.#byName.size
@@ -294,6 +312,7 @@ export class Turns {
   copy(): Turns {
     const copy = new Turns()
     copy.skipsTo = this.skipsTo
+    copy.spared = this.spared
     copy.#clock = this.#clock
     copy.#serial = this.#serial
     copy.#nextNumber = this.#nextNumber
@@ -307,7 +326,7 @@ export class Turns {
   }
 
   *#parts(): SnapshotParts {
-    const { skipsTo } = this
+    const { skipsTo, spared } = this
     const head = [this.#clock, this.#serial, this.#nextNumber, this.#now]
     const tenants: StoredTenant[] = []
     for (const { name, number, limits, debt, turn, since } of this.#byName.values())
@@ -315,7 +334,7 @@ export class Turns {
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
-    writeId(writer, skipsTo)
+    for (const id of [skipsTo, spared.after, spared.last]) writeId(writer, id)
     yield* partsOfList(TENANTS, tenants, writeTenant)
   }
 
@@ -330,6 +349,7 @@ export class Turns {
     turns.#nextNumber = reader.count()
     turns.#now = reader.count()
     turns.skipsTo = readId(reader)
+    turns.spared = { after: readId(reader), last: readId(reader) }
     const isNumber = turns.#nextNumber > 0 && turns.#nextNumber < NUMBER_END
     const fits = Math.max(turns.#clock, turns.#serial) < TURN_END * 0.75
     return isNumber && fits ? turns : 'turns are within their bounds'
