@@ -5,6 +5,7 @@
 // machine/stream/stream-id.ts.
 
 import { assert } from './assert.ts'
+import { type Hole, type Tile, tileLimits } from './tile.ts'
 
 const CAPACITY_MIN = 256
 const VARINT_BYTES_MAX = 10
@@ -101,6 +102,8 @@ function readBigVarint(source: Uint8Array, at: number, low: bigint): number | bi
 
 /** Appends to a buffer that grows. */
 export class Writer {
+  /** If this is set, `tile` leaves a hole and lists it here. */
+  holes: Hole[] | null = null
   #buffer: Buffer
   #length = 0
 
@@ -159,6 +162,18 @@ export class Writer {
     this.#length += to - from
   }
 
+  /** Like `raw`, for bytes that never change. */
+  tile(tile: Tile): void {
+    const { length } = tile.bytes
+    if (this.holes === null || length < tileLimits.bytesMin) {
+      this.raw(tile.bytes)
+      return
+    }
+    this.#reserve(length)
+    this.holes.push({ at: this.#length, tile })
+    this.#length += length
+  }
+
   /** Length and bytes. */
   bytes(bytes: Uint8Array): void {
     this.varint(bytes.length)
@@ -206,6 +221,8 @@ export class Writer {
  * read, and every method returns zero or an empty value.
  */
 export class Reader {
+  /** The tile that `restInto` has filled. */
+  filled: Tile | null = null
   readonly #bytes: Buffer
   #at: number
   readonly #end: number
@@ -333,6 +350,13 @@ export class Reader {
     const copy = Buffer.allocUnsafeSlow(count)
     this.#bytes.copy(copy, 0, from, from + count)
     return copy
+  }
+
+  /** Copies all that is left into a tile of that length. */
+  restInto(tile: Tile): void {
+    tile.bytes.set(this.#bytes.subarray(this.#at, this.#end))
+    this.#at = this.#end
+    this.filled = tile
   }
 
   /** A copy of the bytes that `Writer.bytes` wrote. */
