@@ -155,6 +155,15 @@ export const JobQueue = z.object({
 })
 export type JobQueue = z.infer<typeof JobQueue>
 
+const Filter = z.strictObject({
+  tenant: z
+    .string()
+    .optional()
+    .describe('Only the jobs of this tenant. The empty name stands for those without one.'),
+  idPrefix: z.string().optional().describe('Only the jobs whose `id` begins with this.'),
+  errorContains: z.string().optional().describe('Only the jobs whose `error` contains this.'),
+})
+
 export const JobsQuery = z.object({
   state: Listed.describe('Of those that are done, only jobs with an `id` are known.'),
   count: pageSize(50, 500),
@@ -166,6 +175,7 @@ export const JobsQuery = z.object({
     .describe(
       'Dead or done jobs come in the reverse order of their end. It needs cluster version 15.',
     ),
+  ...Filter.shape,
   allowPartial: AllowPartial,
 })
 
@@ -190,6 +200,49 @@ export const RetryDead = z.strictObject({
 export const RetriedDead = z.object({
   retried: Count.describe('It may be 0 although more steps follow.'),
   next: z.string().nullable().describe('The value of `after` for the next step.'),
+})
+
+export const Matching = z.strictObject({
+  state: JobState.describe('Only dead and delayed jobs can be retried.'),
+  filter: Filter.describe('An empty one fits all jobs.'),
+  after: z.string().optional(),
+})
+
+export const RemovedMatching = z.object({
+  removed: RetriedDead.shape.retried,
+  next: RetriedDead.shape.next,
+})
+
+export const TenantsQuery = z.object({
+  count: pageSize(100, 1_000),
+  after: z.string().optional(),
+  group: Group,
+})
+
+export const TenantStatus = z
+  .object({
+    name: z.string().describe('Empty for the jobs without a tenant.'),
+    waiting: Count.describe('Its jobs that wait for their turn, their order or a retry.'),
+    running: Count,
+    dead: Count,
+    oldestWaitMs: Count.nullable().describe(
+      'How long ago its oldest waiting job was added or became due.',
+    ),
+    settings: TenantLimits.extend({
+      pausedForMs: Count.nullable().describe('The rest of a pause that has an end.'),
+    }).describe('The limits that apply to it.'),
+  })
+  .meta({ id: 'TenantStatus' })
+export type TenantStatus = z.infer<typeof TenantStatus>
+
+export const TenantPage = z.object({
+  tenants: z.array(TenantStatus).describe('In the byte order of their names.'),
+  next: z.string().nullable().describe('The value of `after` for the next page.'),
+  incomplete: z
+    .boolean()
+    .describe(
+      'A shard is still counting, so counts may be wrong and tenants missing. The next request goes on.',
+    ),
 })
 
 export const WaitQuery = z.object({ timeoutMs: Count.max(300_000).default(30_000), tenant: Tenant })

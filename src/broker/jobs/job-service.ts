@@ -38,6 +38,9 @@ import {
 import { deleteQueue } from './deletion.ts'
 import { describe, type QueueDescription } from './description.ts'
 import { deleteGroup, type Redriven, redrive, seek } from './groups.ts'
+import { filterFault } from './filters.ts'
+import { changeMatching, type Matched, type MatchRequest, matchFault } from './matching.ts'
+import { listTenants, type TenantList, type TenantsRequest } from './tenant-list.ts'
 import type { Layout } from './layout.ts'
 import { explained, Locator } from './locator.ts'
 import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
@@ -162,6 +165,7 @@ export class JobService {
     const fault =
       lengthFault(request.pageToken ?? '') ??
       this.#viewFault(request) ??
+      filterFault(request.filter, this.#level) ??
       (request.newestFirst === true
         ? (levelFault(this.#level, SHARED_QUEUES_LEVEL) ??
           rangeFault('the size of a page', request.pageSize, 0, PAGE_JOBS_MAX))
@@ -173,6 +177,32 @@ export class JobService {
       if (request.allowPartial === true) outage.onPartitions(layout, attempt, end)
       else attempt(layout, end)
     })
+  }
+
+  listTenants(
+    caller: JobCaller,
+    request: OfQueue & TenantsRequest,
+    done: Done<TenantList>,
+  ): Cancel {
+    const fault =
+      rangeFault('the size of a page', request.pageSize, 0, PAGE_JOBS_MAX) ??
+      this.#pageFault(request)
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      listTenants(commands, layout, request, end),
+    )
+  }
+
+  changeMatching(caller: JobCaller, request: OfQueue & MatchRequest, done: Done<Matched>): Cancel {
+    const fault =
+      matchFault(request) ?? filterFault(request.filter, this.#level) ?? this.#pageFault(request)
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      changeMatching(commands, layout, request, end),
+    )
+  }
+
+  #pageFault(request: OfGroup & { readonly pageToken?: string | undefined }): ErrorReply | null {
+    const fault = lengthFault(request.pageToken ?? '') ?? levelFault(this.#level, TENANTS_LEVEL)
+    return fault ?? this.#viewFault(request)
   }
 
   retry(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
