@@ -18,6 +18,7 @@ import { QUEUES } from './backup/queues.ts'
 import { Rig } from './backup/rig.ts'
 import { SINGLE_KEYS } from './backup/single-keys.ts'
 import { TABLES } from './backup/tables.ts'
+import { TENANTS } from './backup/tenants.ts'
 import { WHOLE } from './backup/whole.ts'
 
 /** The default run has the first case of each subject. */
@@ -32,6 +33,7 @@ const CASES = [
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
   ...variants(Object.entries(TABLES), 4),
+  ...variants(Object.entries(TENANTS), 2),
   ...variants(Object.entries(LARGE), 0),
 ]
 

@@ -55,10 +55,10 @@ export async function judgeBacklog(
   })
   const judge = async (name: string, follows: boolean): Promise<Verdict | null> => {
     const live = await streamFacts(executor, target, database, name)
-    const isThere = live !== null && live.length > 0 && queue?.fate !== 'replaced'
-    const fate = name !== record.key ? 'renamed' : isThere ? 'merged' : 'restored'
+    const fate = name === record.key ? 'restored' : 'renamed'
     if (follows) {
-      const hasAll = isThere && compareIds(live.firstId, old.firstId()) === 0
+      const hasAll =
+        live !== null && queue?.fate !== 'replaced' && compareIds(live.firstId, old.firstId()) === 0
       return { fate: hasAll || old.length === 0 ? 'kept' : fate, name }
     }
     const gaps = await backlogGaps(executor, target, database, name)

@@ -22,8 +22,8 @@ import type { LiveQueue } from './live-queues.ts'
 import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
 import { judgeBacklog, placeAll, type WithQueue } from './past-backlogs.ts'
 import { isList, type PastKey, type PastQueue, queuePartOf } from './past-keys.ts'
-import type { Conflict, Placed, Target } from './placed.ts'
 import { isTable, lackedBy, type Table } from './past-tables.ts'
+import type { Conflict, Placed, Target } from './placed.ts'
 
 export const QUESTIONS_AT_ONCE = 256
 const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`

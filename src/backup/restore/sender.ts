@@ -4,9 +4,10 @@
 // queue. A queue whose name has another form, at the check or by the time its keys arrive, is reshaped at the end.
 
 import { Writer } from '../../base/bytes.ts'
-import { LIVE_RESTORE_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import { LIVE_RESTORE_LEVEL, SHARED_QUEUES_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { partitionKeysOf } from '../../base/partitions.ts'
 import type { Load, Mark } from '../../load/load.ts'
+import { backlogGaps } from '../../load/target.ts'
 import { PART_BYTES } from '../../machine/encoding/part.ts'
 import type { Value } from '../../machine/keys/value.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
@@ -14,6 +15,7 @@ import { forgetRepeats } from '../../machine/stream/delivery/seeking.ts'
 import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, storedSettingsIn, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+import { gapFor } from '../../machine/stream/tenants/joining.ts'
 import {
   addOmission,
   bytesIn,
@@ -67,7 +69,7 @@ export type SendTerms = {
 /** What has turned out otherwise than the check has foreseen. */
 export type Changes = Pick<Forecast, 'omissions' | 'warnings'> & {
   hasNewForms: boolean
-  /** Lists, settings and blank partitions that were not needed, since clients had just made them. */
+  /** Lists, settings and blank partitions that were not needed, since clients had just made them. Also backlogs. */
   needless: number
 }
 
@@ -88,6 +90,8 @@ export class Sender {
   readonly #foreign = new Map<string, ForeignQueue>()
   #bytes = 0
   #offset = 0
+  /** The key that was sent last is a backlog. */
+  #isAtBacklogs = false
 
   constructor(load: Load, target: Target, selection: Selection, terms: SendTerms) {
     this.#load = load
@@ -275,6 +279,10 @@ export class Sender {
   async #send(whole: Placed, mark?: Mark, from?: QueueForm): Promise<void> {
     const load = this.#load
     const { conflict } = this.#terms
+    if (!(await this.#isMissed(whole))) {
+      this.#changes.needless += 1
+      return
+    }
     const liveStays = from !== undefined || conflict === 'keep' || conflict === 'merge'
     const mayHaveNamesakes = liveStays && whole.queue?.isWhole === true && whole.parent !== null
     const key = mayHaveNamesakes ? await withoutNamesakes(whole, this.#target) : whole
@@ -290,6 +298,18 @@ export class Sender {
         await load.drain()
       }
     this.#bytes = end
+  }
+
+  /** False: it is a backlog whose jobs have all moved on. Only its queue can tell, once that has arrived. */
+  async #isMissed({ database, name, backlog, record }: Placed): Promise<boolean> {
+    const target = this.#target
+    const mayHaveSentQueue = !this.#isAtBacklogs
+    this.#isAtBacklogs = backlog !== undefined
+    if (!this.#isAtBacklogs || this.#terms.conflict === null || target.level < TENANTS_LEVEL)
+      return true
+    if (mayHaveSentQueue) await this.#load.flush()
+    const gaps = await backlogGaps(await target.database(database), target, database, name)
+    return gaps === null || gapFor(gaps, record.value as Stream) !== undefined
   }
 
   #ifExists(key: Placed): IfExists {

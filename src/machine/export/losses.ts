@@ -3,13 +3,13 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import { spellName } from '../../base/readable.ts'
 import type { Ms } from '../../base/types.ts'
-import { STAND_IN } from '../encoding/rdb/stream-writer.ts'
 import {
   earliestExpiry,
   FIELD_EXPIRY_VERSION,
   WHOLE_STREAM_VERSION,
 } from '../encoding/rdb/value-writer.ts'
 import type { AnyValue } from '../keys/value-types.ts'
+import { STAND_IN } from '../stream/groups/stand-in.ts'
 import { DURATION_DEFAULT, MAXSIZE_DEFAULT } from '../stream/idempotence.ts'
 import type { Stream } from '../stream/stream.ts'
 import { backlogNameOf } from '../stream/tenants/names.ts'

@@ -9,6 +9,7 @@ import type { Ms } from '../../../base/types.ts'
 import { type Block, BlockCursor } from '../../stream/block.ts'
 import type { Consumer, Group } from '../../stream/groups/group.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../stream/groups/pending.ts'
+import { STAND_IN } from '../../stream/groups/stand-in.ts'
 import { Idempotence } from '../../stream/idempotence.ts'
 import { type FixedRows, halfAt } from '../../stream/rows.ts'
 import type { Stream } from '../../stream/stream.ts'
@@ -18,7 +19,6 @@ import { hasTwoEnds } from './packs.ts'
 import { RAW_ID_BYTES, SAME_NAMES } from './stream-nodes.ts'
 import { RdbWriter, type WriteSteps } from './writer.ts'
 
-export const STAND_IN = 'slotcast'
 /** Pending entries between two pauses. */
 const STEP_ITEMS = 256
 /** Of a long word in a listpack. */

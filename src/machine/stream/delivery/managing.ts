@@ -1,6 +1,6 @@
 // Gives a group settings, or makes it plain again. Callers check `refusalOf` and `addedBytes` first.
 
-import { LATE_ORDER_LEVEL, type Level } from '../../../base/level.ts'
+import { LATE_ORDER_LEVEL, type Level, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext } from '../../command.ts'
@@ -9,9 +9,10 @@ import { UNLIMITED } from '../../glob-piece.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
-import type { Stream } from '../stream.ts'
+import { unreadWaiting, waitingCountOf } from '../groups/stand-in.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { beginTurns } from '../tenants/configuring.ts'
+import { linePending } from '../tenants/lining.ts'
 import { companionOf, noCompanion, ownDeadLetter } from './companions.ts'
 import { NO_DEBT } from './delivery-rate.ts'
 import { DEFAULT_SETTINGS, FOR_EVER, type GroupSettings } from './group-settings.ts'
@@ -19,6 +20,7 @@ import { HOLDER_BYTES, INDEXED_BYTES } from './growth.ts'
 import { hashOf, Lanes } from './lanes.ts'
 import { Management } from './management.ts'
 import { type DeliveryStep, ROW_WORK } from './step.ts'
+import { StreamDelivery } from './stream-delivery.ts'
 
 const orderInUse = fail('ERR ORDERBY can only change while nothing is pending')
 const nameTooLong = fail(
@@ -40,14 +42,29 @@ export type GroupChange = {
 }
 
 /** While one worker makes a deleted queue again, another may take jobs from its group before that has settings. */
-function mayChangeOrder({ management, referenceCount }: Group, level: Level): boolean {
-  const isLate = management === null && level >= LATE_ORDER_LEVEL
-  return referenceCount <= (isLate ? limits.deliveryTasksMax : 0)
+function mayChangeOrder(group: Group, level: Level): boolean {
+  const isLate = group.management === null && level >= LATE_ORDER_LEVEL
+  const waiting = isLate && level >= TENANTS_LEVEL ? waitingCountOf(group) : 0
+  return group.referenceCount - waiting <= (isLate ? limits.deliveryTasksMax : 0)
 }
 
 /** Lets later entries wait for those that were delivered before the group had an order. */
-function orderPending(stream: Stream, { pending }: Group, { lanes, settings }: Management): void {
+function orderPending(
+  { state, stream, at }: DeliveryStep,
+  name: string,
+  group: Group,
+  { lanes, settings }: Management,
+): void {
+  const { pending } = group
   if (lanes === null) return
+  if (at.level >= TENANTS_LEVEL) {
+    const { size } = pending
+    unreadWaiting(stream, name, group)
+    state.shared.strain += (size - pending.size) * ROW_WORK
+    // Reads of a plain stream would not look at the skips.
+    if (pending.size < size) stream.delivery ??= new StreamDelivery()
+    if (linePending(stream, pending, lanes, settings.orderBy)) return
+  }
   for (pending.first(); pending.valid; pending.next()) {
     const entry = stream.get(pending.id())
     const hash = entry === null ? null : hashOf(lanes, entry, settings.orderBy)
@@ -108,11 +125,12 @@ function pauseEnd(management: Management, pause: Ms, now: Ms): Ms {
 }
 
 export function manageGroup(
-  { state, key, stream, at }: DeliveryStep,
+  step: DeliveryStep,
   { name, group, settings, given, pause }: GroupChange,
 ): void {
+  const { state, key, stream, at } = step
   const management = settings === null ? null : managementWith(group, settings, at)
-  if (management !== null && group.management === null) orderPending(stream, group, management)
+  if (management !== null && group.management === null) orderPending(step, name, group, management)
   if (management !== null && pause !== null)
     management.pausedUntil = pauseEnd(management, pause, at.now)
   // The filter is read now, and not by a read whose memory has no room for it.

@@ -15,6 +15,7 @@ import { deadLetterKeyOf, targetKeysOf } from '../delivery/companions.ts'
 import type { Arrival } from '../delivery/due-entries.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import type { Group } from '../groups/group.ts'
+import { pendingIds } from '../groups/stand-in.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
 import {
@@ -275,7 +276,7 @@ export function forecastOrderOf(state: Keyspace, key: string, name: string): voi
   const stream = storedAt(state, key)
   const group = stream?.groups.get(name)
   if (stream !== null && group?.management === null)
-    foreseeRows(stream, group.pending, MIN_ID, limits.deliveryTasksMax)
+    for (const id of pendingIds(group, true).take(limits.deliveryTasksMax)) foreseeEntry(stream, id)
 }
 
 /** @param after where its cursor goes on, if it has one */

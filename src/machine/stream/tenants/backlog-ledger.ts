@@ -7,7 +7,14 @@
 import type { Reader, Writer } from '../../../base/bytes.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
 import type { IdRange } from '../lineage.ts'
-import { compareIds, earlierId, type Half, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
+import {
+  compareIds,
+  earlierId,
+  type Half,
+  MIN_ID,
+  previousId,
+  type StreamId,
+} from '../stream-id.ts'
 import { tenantFault } from './tenant-name.ts'
 
 /** A tenant keeps its latest gaps. That decides the state, so it changes only with a level. */

@@ -7,16 +7,49 @@ import type { Management } from '../delivery/management.ts'
 import type { EntryFields } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
+import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
-import { tenantsOf } from './configuring.ts'
+import { tenantsOf, turnOn } from './configuring.ts'
 import { backlogIdOf, tenantOf } from './names.ts'
-import { TENANT_BYTES, type Turns } from './turns.ts'
+import { TENANT_BYTES, Turns } from './turns.ts'
 
 /** A read passes over so many new entries. That decides the state, so it changes only with a level. */
 export const LINED_MAX = 4 * limits.deliveryTasksMax
 /** This follows from the other bound (`TaskBudget`). */
 export const LINED_BYTES_MAX = 4 * limits.deliveryBytesMax
+
+/** An ordering key belongs to its tenant. */
+function laneOf(lanes: Lanes, entry: EntryFields, orderBy: string, tenant: string): number | null {
+  const order = hashOf(lanes, entry, orderBy)
+  if (order === null || tenant === '') return order
+  return (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], tenant)) >>> 0
+}
+
+/**
+ * Gives the pending entries of a plain group rows in its new `lanes`, as after an import.
+ *
+ * @returns false: neither they nor the stream's newest entry have a tenant, so nothing was done
+ */
+export function linePending(stream: Stream, pending: Rows, lanes: Lanes, orderBy: string): boolean {
+  const jobs: [StreamId, EntryFields, string][] = []
+  for (pending.first(); pending.valid; pending.next()) {
+    const entry = stream.get(pending.id())
+    if (entry !== null) jobs.push([pending.id(), entry, tenantOf(entry)])
+  }
+  const newest = stream.runs.tail.count > 0 ? stream.get(stream.topId()) : null
+  if (jobs.every(([, , name]) => name === '') && (newest === null || tenantOf(newest) === ''))
+    return false
+  const [tenants, turns] = [turnOn(stream), new Turns()]
+  turns.add('', tenants.limitsOf(''))
+  for (const [id, entry, name] of jobs) {
+    const { number } = turns.named(name) ?? turns.add(name, tenants.limitsOf(name))
+    lanes.add(id, laneOf(lanes, entry, orderBy, name), 'taken', number)
+  }
+  lanes.takeTurns(turns, pending)
+  turns.fileAll()
+  return true
+}
 
 /** Gives a new entry of a group that takes turns its row. One with a busy ordering key joins its line later. */
 export function enterLine(
@@ -29,12 +62,7 @@ export function enterLine(
   const { lanes, settings } = group.management as Management & { readonly lanes: Lanes }
   const turns = lanes.turns as Turns
   const tenant = turns.named(name) ?? turns.add(name, tenantsOf(stream).limitsOf(name))
-  const order = hashOf(lanes, entry, settings.orderBy)
-  // An ordering key belongs to its tenant.
-  const hash =
-    order === null || name === ''
-      ? order
-      : (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], name)) >>> 0
+  const hash = laneOf(lanes, entry, settings.orderBy, name)
   const state = hash === null || lanes.makesWayFor(id, hash) ? 'ready' : 'held'
   if (lanes.add(id, hash, state, tenant.number)) group.references?.note(id, group.number)
   return state
