@@ -104,7 +104,7 @@ export function appendToBacklog(
   if (isError(backlog)) return backlog
   tenants.ledger.notice(tenant, backlog.stream, tenants.lastBacklogId)
   backlog.stream.lastId = laterId(backlog.stream.lastId, tenants.lastBacklogId)
-  tenants.lastBacklogId = append(backlog, fields)
+  tenants.lastBacklogId = append(backlog, fields, queue)
   if (backlog.stream.length === 1) tenants.ledger.noteFront(tenant, backlog.stream)
   queue.state.noteChange(queue.key)
   return tenants.lastBacklogId
