@@ -21,7 +21,6 @@ import {
 } from '../../machine/stream/stream-id.ts'
 import { tenantsOf, turnOn } from '../../machine/stream/tenants/configuring.ts'
 import { joinLimits } from '../../machine/stream/tenants/joining.ts'
-import { Turns } from '../../machine/stream/tenants/turns.ts'
 
 /** The entries of all `streams` by their IDs, each with the position of its stream. */
 export function* entriesOf(streams: readonly Stream[]): Generator<[number, StreamEntry]> {
@@ -103,9 +102,8 @@ export class MergedStream {
   /** Up to which ID the group passes over the jobs of backlogs. If the sources disagree, it rather gets too many. */
   #skippedTo(name: string): StreamId {
     const ids = this.#sources.flatMap(({ groups, queue }) => {
-      const { skipsTo, spared } = groups.get(name)?.turns ?? new Turns()
+      const id = groups.get(name)?.turns?.skipsTo ?? MIN_ID
       const last = queue?.tenants?.lastBacklogId ?? MIN_ID
-      const id = equalIds(spared.last, MIN_ID) ? skipsTo : spared.after
       return compareIds(id, last) < 0 || queue?.tenants?.ledger.accounts.size ? id : []
     })
     return ids.reduce(earlierId, this.stream.queue?.tenants?.lastBacklogId ?? MIN_ID)

@@ -46,9 +46,7 @@ export function joinTenants(queue: Queue, old: Stream): void {
     if (group) beginTurns(stream, group)
     if (!group?.turns || former === null) continue
     // A seek of the live group has skipped no job of the old queue.
-    const after = old.groups.get(name)?.turns?.skipsTo ?? MIN_ID
-    group.turns.spared = { after, last: former.lastBacklogId }
-    group.turns.skipsTo = laterId(group.turns.skipsTo, after)
+    group.turns.skipAlso(old.groups.get(name)?.turns?.skipsTo ?? MIN_ID, former.lastBacklogId)
   }
 }
 

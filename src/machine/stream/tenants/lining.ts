@@ -9,7 +9,7 @@ import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
-import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import type { StreamId } from '../stream-id.ts'
 import { tenantsOf, turnOn } from './configuring.ts'
 import { backlogIdOf, tenantOf } from './names.ts'
 import { TENANT_BYTES, Turns } from './turns.ts'
@@ -68,6 +68,19 @@ export function enterLine(
   return state
 }
 
+/** Whether the job was still in a backlog when the group sought beyond all jobs. */
+export function isSoughtPast(
+  stream: Stream,
+  group: Group,
+  id: StreamId,
+  entry: EntryFields,
+): boolean {
+  const { turns } = group
+  const from = turns?.skipsAny ? backlogIdOf(entry) : null
+  if (from === null || !turns?.skips(from)) return false
+  return (stream.delivery?.redrives.groupOf(id) ?? null) === null
+}
+
 /** One read's pass over the new entries of a group that takes turns. */
 export class Lining {
   readonly #step: DeliveryStep
@@ -82,12 +95,8 @@ export class Lining {
     this.#turns = group.turns as Turns
   }
 
-  /** Whether the job was still in a backlog when the group sought beyond all jobs. */
   isSkipped(id: StreamId, entry: EntryFields): boolean {
-    const { skipsTo } = this.#turns
-    const from = equalIds(skipsTo, MIN_ID) ? null : backlogIdOf(entry)
-    if (from === null || !this.#turns.skips(from)) return false
-    return (this.#step.stream.delivery?.redrives.groupOf(id) ?? null) === null
+    return isSoughtPast(this.#step.stream, this.#group, id, entry)
   }
 
   add(id: StreamId, entry: EntryFields): void {

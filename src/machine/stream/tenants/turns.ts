@@ -7,7 +7,7 @@
 // time, so only a read makes a tenant eligible that has waited for one. In snapshots:
 //
 //   head    := 0, clock, serial, next number, time of the last read, ID up to which backlogs are skipped,
-//              ID before and last ID of those that are spared
+//              ID before and last ID of further ones that are skipped
 //   tenants := 1, list of tenants (tenant.ts)
 
 import type { Reader } from '../../../base/bytes.ts'
@@ -18,7 +18,7 @@ import { Heap } from '../../heap.ts'
 import { afterDeliveries, NO_DEBT } from '../delivery/delivery-rate.ts'
 import { DeliveryOrder } from '../groups/delivery-order.ts'
 import type { IdRange } from '../lineage.ts'
-import { compareIds, type Half, MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, equalIds, type Half, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { TenantLimits } from './limits.ts'
 import {
   NUMBER_END,
@@ -36,7 +36,7 @@ const STRIDE = 720_720
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const turnLimits = { clockEnd: TURN_END / 2, wakesMax: 20_000 }
 
-const NONE_SPARED: IdRange = { after: MIN_ID, last: MIN_ID }
+const NO_IDS: IdRange = { after: MIN_ID, last: MIN_ID }
 
 /** The turn of a tenant that goes before all others, however many jobs it runs. */
 const FIRST = 0
@@ -61,8 +61,8 @@ function wakesFirst(a: Tenant, b: Tenant): boolean {
 export class Turns {
   /** The group passes over the jobs that had an ID up to this in a backlog, because it has sought beyond them. */
   skipsTo: StreamId = MIN_ID
-  /** It gets those with these IDs all the same, because a restore has brought them since. */
-  spared: IdRange = NONE_SPARED
+  /** It passes over these too. It had sought beyond them before a restore brought older ones. */
+  alsoSkips: IdRange = NO_IDS
   /** The entries in the lines of all tenants. */
   linedCount = 0
   /** The tenants that have lost a waiting job, so that their backlogs may be needed. Not part of the state. */
@@ -86,14 +86,24 @@ export class Turns {
 
   /** Whether the group passes over the job that has or had this ID in a backlog. */
   skips(id: StreamId): boolean {
-    const isSpared = compareIds(id, this.spared.after) > 0 && compareIds(id, this.spared.last) <= 0
-    return compareIds(id, this.skipsTo) <= 0 && !isSpared
+    const { after, last } = this.alsoSkips
+    return compareIds(id, compareIds(id, after) > 0 ? laterId(last, this.skipsTo) : this.skipsTo) <= 0
+  }
+
+  get skipsAny(): boolean {
+    return !equalIds(this.skipsTo, MIN_ID) || !equalIds(this.alsoSkips.last, MIN_ID)
+  }
+
+  /** The group has been joined with an old one, which had these two IDs for its skip and its backlogs. */
+  skipAlso(skipsTo: StreamId, lastBacklogId: StreamId): void {
+    this.alsoSkips = { after: lastBacklogId, last: laterId(this.skipsTo, this.alsoSkips.last) }
+    this.skipsTo = skipsTo
   }
 
   /** The group has sought. */
   skipTo(id: StreamId): void {
     this.skipsTo = id
-    this.spared = NONE_SPARED
+    this.alsoSkips = NO_IDS
   }
 
   get size(): number {
@@ -329,7 +339,7 @@ export class Turns {
   copy(): Turns {
     const copy = new Turns()
     copy.skipsTo = this.skipsTo
-    copy.spared = this.spared
+    copy.alsoSkips = this.alsoSkips
     copy.#clock = this.#clock
     copy.#serial = this.#serial
     copy.#nextNumber = this.#nextNumber
@@ -343,7 +353,7 @@ export class Turns {
   }
 
   *#parts(): SnapshotParts {
-    const { skipsTo, spared } = this
+    const { skipsTo, alsoSkips } = this
     const head = [this.#clock, this.#serial, this.#nextNumber, this.#now]
     const tenants: StoredTenant[] = []
     for (const { name, number, limits, debt, turn, since } of this.#byName.values())
@@ -351,7 +361,7 @@ export class Turns {
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
-    for (const id of [skipsTo, spared.after, spared.last]) writeId(writer, id)
+    for (const id of [skipsTo, alsoSkips.after, alsoSkips.last]) writeId(writer, id)
     yield* partsOfList(TENANTS, tenants, writeTenant)
   }
 
@@ -366,7 +376,7 @@ export class Turns {
     turns.#nextNumber = reader.count()
     turns.#now = reader.count()
     turns.skipsTo = readId(reader)
-    turns.spared = { after: readId(reader), last: readId(reader) }
+    turns.alsoSkips = { after: readId(reader), last: readId(reader) }
     const isNumber = turns.#nextNumber > 0 && turns.#nextNumber < NUMBER_END
     const fits = Math.max(turns.#clock, turns.#serial) < TURN_END * 0.75
     return isNumber && fits ? turns : 'turns are within their bounds'
