@@ -218,7 +218,7 @@ function askAbout(
   return ask(target, words, shard.key)
 }
 
-/** From TENANTS_LEVEL on. @returns the IDs of the jobs that a backlog has lost; null: it has no queue that could tell */
+/** From TENANTS_LEVEL on. @returns the IDs that a backlog has lost; null: it has no queue that could tell */
 export async function backlogGaps(
   target: Executor,
   status: TargetStatus,

@@ -9,7 +9,7 @@ import { UNLIMITED } from '../../glob-piece.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { type Group, INDEXED_MIN } from '../groups/group.ts'
-import { unreadWaiting, waitingCountOf } from '../groups/stand-in.ts'
+import { pendingIds, unreadWaiting } from '../groups/stand-in.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { beginTurns } from '../tenants/configuring.ts'
 import { linePending } from '../tenants/lining.ts'
@@ -44,7 +44,7 @@ export type GroupChange = {
 /** While one worker makes a deleted queue again, another may take jobs from its group before that has settings. */
 function mayChangeOrder(group: Group, level: Level): boolean {
   const isLate = group.management === null && level >= LATE_ORDER_LEVEL
-  const waiting = isLate && level >= TENANTS_LEVEL ? waitingCountOf(group) : 0
+  const waiting = isLate && level >= TENANTS_LEVEL ? pendingIds(group, false).length : 0
   return group.referenceCount - waiting <= (isLate ? limits.deliveryTasksMax : 0)
 }
 

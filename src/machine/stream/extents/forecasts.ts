@@ -276,7 +276,7 @@ export function forecastOrderOf(state: Keyspace, key: string, name: string): voi
   const stream = storedAt(state, key)
   const group = stream?.groups.get(name)
   if (stream !== null && group?.management === null)
-    for (const id of pendingIds(group, true).take(limits.deliveryTasksMax)) foreseeEntry(stream, id)
+    for (const id of pendingIds(group, true, limits.deliveryTasksMax)) foreseeEntry(stream, id)
 }
 
 /** @param after where its cursor goes on, if it has one */

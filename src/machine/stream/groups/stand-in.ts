@@ -9,25 +9,21 @@ import { PENDING_COUNT } from './pending.ts'
 
 export const STAND_IN = 'slotcast'
 
-/** The pending entries that were delivered, or with false those that only wait. */
-export function* pendingIds(group: Group, wereDelivered: boolean): Generator<StreamId> {
+/** The first `count` pending entries that were delivered, or with false those that only wait. */
+export function pendingIds(group: Group, wereDelivered: boolean, count = Infinity): StreamId[] {
   const { pending } = group
-  for (pending.first(); pending.valid; pending.next()) {
+  const ids: StreamId[] = []
+  if (!wereDelivered && group.consumer(STAND_IN) === null) return ids
+  for (pending.first(); pending.valid && ids.length < count; pending.next()) {
     const waits = group.ownerHere()?.name === STAND_IN && pending.wide(PENDING_COUNT) === 0
-    if (waits !== wereDelivered) yield pending.id()
+    if (waits !== wereDelivered) ids.push(pending.id())
   }
-}
-
-/** The number of pending entries that only wait. */
-export function waitingCountOf(group: Group): number {
-  return group.consumer(STAND_IN) === null
-    ? 0
-    : pendingIds(group, false).reduce(count => count + 1, 0)
+  return ids
 }
 
 /** Sets the group back before the entries that only wait, and lets it pass over all others. It reads no entry. */
 export function unreadWaiting(stream: Stream, name: string, group: Group): void {
-  const ids = group.consumer(STAND_IN) === null ? [] : [...pendingIds(group, false)]
+  const ids = pendingIds(group, false)
   const from = ids[0] && previousId(ids[0])
   if (!from) return
   const skips: IdRange[] = []

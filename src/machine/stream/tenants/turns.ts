@@ -87,7 +87,9 @@ export class Turns {
   /** Whether the group passes over the job that has or had this ID in a backlog. */
   skips(id: StreamId): boolean {
     const { after, last } = this.alsoSkips
-    return compareIds(id, compareIds(id, after) > 0 ? laterId(last, this.skipsTo) : this.skipsTo) <= 0
+    return (
+      compareIds(id, compareIds(id, after) > 0 ? laterId(last, this.skipsTo) : this.skipsTo) <= 0
+    )
   }
 
   get skipsAny(): boolean {
