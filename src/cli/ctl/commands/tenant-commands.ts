@@ -18,8 +18,6 @@ import { parseCount, parseDuration, parseLimit, parseRate } from '../values.ts'
 
 const LISTED = '100'
 const PAGE_MAX = 1_000
-/** Each request counts some thousand further jobs, and they are repeated for at most this time. */
-const COUNTING_MS = 10_000
 const STILL_COUNTING =
   'Note: the jobs are still being counted, so counts may be wrong and tenants missing. Run it again to go on.'
 
@@ -56,10 +54,7 @@ async function listTenants(on: OnQueue): Promise<void> {
     pageToken: flags.after ?? '',
   }
   await requireVersion(on, TENANTS_LEVEL, 'tenants need')
-  const endsAt = performance.now() + COUNTING_MS
-  let page = await cluster.request(service.listTenants, request)
-  while (page.incomplete && performance.now() < endsAt)
-    page = await cluster.request(service.listTenants, request)
+  const page = await cluster.request(service.listTenants, request)
   const { incomplete } = page
   const [tenants, next] = [page.tenants.map(tenantFacts), page.nextPageToken]
   show(flags, { tenants, next: next || null, incomplete }, () =>

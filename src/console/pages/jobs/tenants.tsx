@@ -1,7 +1,6 @@
 // The tenants of a queue with their counts and limits, and the forms that change the limits.
 
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
 import { age } from '../../../api/display.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { JobQueue, TenantStatus } from '../../../api/schemas/jobs.ts'
@@ -22,8 +21,6 @@ import { parametersOf } from './filter.tsx'
 
 const PAGE_SIZE = 15
 const EVERY_MS = 5_000
-/** Each request counts some thousand further jobs. */
-const COUNTING_EVERY_MS = 200
 const NO_LIMIT = 'no limit'
 
 type Limits = NonNullable<JobQueue['settings']>['tenants']
@@ -51,10 +48,7 @@ function defaultsText(limits: Limits): string {
 export function Tenants({ queue, of }: Props): VNode | null {
   const paging = usePaging()
   const query = { count: PAGE_SIZE, ...(paging.cursor !== null && { after: paging.cursor }) }
-  const [isCounting, setCounting] = useState(false)
-  const everyMs = isCounting ? COUNTING_EVERY_MS : EVERY_MS
-  const page = useResource('listTenants', { key: queue }, { query, everyMs })
-  if (isCounting !== (page.data?.incomplete ?? false)) setCounting(!isCounting)
+  const page = useResource('listTenants', { key: queue }, { query, everyMs: EVERY_MS })
   const { path } = useStore(route)
   const note = defaultsText(of.settings?.tenants ?? NO_LIMITS)
   const hasTenants = page.data?.tenants.some(({ name, settings }) => name !== '' || settings.paused)
@@ -62,9 +56,9 @@ export function Tenants({ queue, of }: Props): VNode | null {
   return (
     <Section title="Tenants" note={note}>
       <Loaded of={page}>
-        {({ tenants, next }) => (
+        {({ tenants, next, incomplete }) => (
           <>
-            {isCounting && (
+            {incomplete && (
               <p class="note warning">Still counting: counts may be wrong, and tenants missing.</p>
             )}
             <Table<TenantStatus>
