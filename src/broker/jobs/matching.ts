@@ -1,6 +1,6 @@
 // Retries or removes a page of the jobs that fit a filter.
 //
-// Each job gets a command of its own. That command has the filter too, because the job may have changed since it was listed.
+// Each job gets a command of its own. That has the filter too, because the job may have changed since it was listed.
 
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'

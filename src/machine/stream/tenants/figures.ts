@@ -1,4 +1,4 @@
-// How the tenants of a queue stand in one group, for XJOB TENANTS and for metrics. It changes no state.
+// How the tenants of a queue stand in one group, for XJOB TENANTS. It changes no state.
 //
 // The group's rows tell of the jobs that it has come to, and a backlog has its length. The entries that the group has
 // not read and the dead letters are counted by tallies, of which each new TenantFigures does one step.
@@ -37,16 +37,13 @@ export class TenantFigures {
   isComplete = true
   readonly #queue: JobQueue
   readonly #stream: Stream | null
-  readonly #mayWait: boolean
   /** Since when the oldest job of each tenant waits that the group has not come to. */
   readonly #unreadSince = new Map<string, Ms>()
   #held: ReadonlyMap<number, StreamId> | null = null
 
-  /** @param mayWait it runs in a query, which can wait for the disk. Otherwise it leaves that part to a later step */
-  constructor(queue: JobQueue, mayWait: boolean) {
+  constructor(queue: JobQueue) {
     this.#queue = queue
     this.#stream = queue.streamAt('queue')
-    this.#mayWait = mayWait
     this.#countUnread()
     this.#countDead()
     this.#countRows()
@@ -128,10 +125,9 @@ export class TenantFigures {
     const stream = this.#stream
     if (stream === null) return
     if (this.#isWithoutTenants) {
-      const lag = (): number =>
-        group ? Number(lagCounter(stream)(groupName, group)) - group.passedCount : stream.length
+      const count = group ? Number(lagCounter(stream)(groupName, group)) - group.passedCount : stream.length
       const next = group ? roughNextId(stream, group) : stream.firstId()
-      this.#addUnread('', { count: this.#read(stream, lag, 0), since: Number(next?.ms ?? NEVER) })
+      this.#addUnread('', { count, since: Number(next?.ms ?? NEVER) })
       return
     }
     const skipsTo = group?.turns?.skipsTo ?? MIN_ID
@@ -175,15 +171,9 @@ export class TenantFigures {
       if (all.size >= TALLIES_MAX) all.delete(all.keys().next().value as string)
       return new Tally()
     })
-    this.#read(stream, () => tally.step(stream, after, judge, version), undefined)
+    tally.step(stream, after, judge, version)
     this.isComplete &&= tally.isComplete
     return tally.shares()
-  }
-
-  #read<T>(stream: Stream, read: () => T, otherwise: T): T {
-    const found = this.#mayWait ? { value: read() } : stream.orElse(() => ({ value: read() }), null)
-    this.isComplete &&= found !== null
-    return found === null ? otherwise : found.value
   }
 
   /** What the group has of no named tenant belongs to the one without a name, some of whose jobs have no row. */
@@ -208,13 +198,9 @@ export class TenantFigures {
     for (const name of state.table.backlogs.of(key).keys()) {
       const backlog = backlogIn(state, key, name)
       if (backlog === null) continue
-      const whole = { count: backlog.length, since: Number(backlog.firstId().ms) }
-      const rest = (): Share => ({
-        count: backlog.countAfter(skipsTo),
-        since: Number(backlog.idAfter(skipsTo)?.ms ?? NEVER),
-      })
       const isWhole = compareIds(skipsTo, backlog.firstId()) < 0
-      this.#addUnread(name, isWhole ? whole : this.#read(backlog, rest, whole))
+      const count = isWhole ? backlog.length : backlog.countAfter(skipsTo)
+      this.#addUnread(name, { count, since: Number(backlog.idAfter(skipsTo)?.ms ?? NEVER) })
     }
   }
 }

@@ -1,7 +1,7 @@
-// Counts the entries of a stream by their tenants, in bounded steps. It is a cache of one node, and not part of the state.
+// Counts the entries of a stream by their tenants, in bounded steps. It is a cache, and not part of the state.
 //
-// The entries are counted in *stretches*. A stretch can only lose entries, so its counts are right as long as the stream
-// has as many entries there. That needs no word from whatever removes them.
+// The entries are counted in *stretches*. A stretch can only lose entries, so its counts are right as long as
+// the stream has as many entries there. So whatever removes them need not tell.
 
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -41,7 +41,7 @@ export class Tally {
   #version: readonly unknown[] = []
 
   /**
-   * Goes on counting the entries above `after`. It may be cut short by a block that is not loaded, and loses nothing then.
+   * Goes on counting the entries above `after`. A block that is not loaded may cut it short, which does no harm.
    *
    * @param version if any item changes, `judge` may judge the same entries otherwise
    */

@@ -107,7 +107,7 @@ function parseTenants(argv: Argv): TenantsArgs | ErrorReply {
 }
 
 function tenants(queue: JobQueue, { after, count }: TenantsArgs, at: ApplyContext): Reply {
-  const figures = new TenantFigures(queue, true)
+  const figures = new TenantFigures(queue)
   const rest = [...figures.counts.keys()].filter(name => after === null || name > after).sort()
   const names = rest.slice(0, count)
   const replies = names.map(name => {

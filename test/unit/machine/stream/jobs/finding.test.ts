@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { SHARED_QUEUES_LEVEL } from '../../../../../src/base/level.ts'
+import { Layout } from '../../../../../src/broker/jobs/layout.ts'
+import { changeMatching } from '../../../../../src/broker/jobs/matching.ts'
 import { BlockCursor } from '../../../../../src/machine/stream/block.ts'
 import { VISITS_MAX } from '../../../../../src/machine/stream/jobs/listing.ts'
 import { tallyLimits } from '../../../../../src/machine/stream/tenants/tally.ts'
@@ -196,6 +198,30 @@ test('with IF, a job is left alone unless it has the state and fits', () => {
   const older = new Queue()
   older.level = SHARED_QUEUES_LEVEL
   assert.equal(older.run('XJOB REMOVE q ID x IF dead'), '!ERR syntax error')
+})
+
+test('a removal by a filter gets the jobs that a refill moves right after they were listed', () => {
+  for (const hasIds of [true, false]) {
+    const queue = new Queue()
+    for (const n of numbers(12)) queue.put('a', hasIds ? `id j${n}` : '')
+    let lists = 0
+    const commands = {
+      ports: { denial: () => null, audit() {} },
+      persist(words, done) {
+        const reply = queue.outcome(words.join(' '))
+        if (words[1] === 'LIST' && ++lists === 1) {
+          queue.read(4)
+          queue.pass(1)
+        }
+        done(reply)
+      },
+    }
+    const outcomes = []
+    const request = { action: 'REMOVE', state: 'waiting', filter: { tenant: 'a' } } as const
+    changeMatching(commands, new Layout('q'), request, outcome => outcomes.push(outcome))
+    assert.deepEqual(outcomes, [{ count: 8, nextPageToken: '' }])
+    assert.deepEqual([queue.list('waiting').length, queue.list('running').length], [0, 4])
+  }
 })
 
 test('the counts of tenants are those of the lists, after random commands and in each group', () => {
