@@ -125,7 +125,9 @@ export class TenantFigures {
     const stream = this.#stream
     if (stream === null) return
     if (this.#isWithoutTenants) {
-      const count = group ? Number(lagCounter(stream)(groupName, group)) - group.passedCount : stream.length
+      const count = group
+        ? Number(lagCounter(stream)(groupName, group)) - group.passedCount
+        : stream.length
       const next = group ? roughNextId(stream, group) : stream.firstId()
       this.#addUnread('', { count, since: Number(next?.ms ?? NEVER) })
       return
