@@ -12,8 +12,8 @@ import type {
   Redriven,
 } from '../../../broker/jobs/job-service.ts'
 import type { Matched, MatchRequest } from '../../../broker/jobs/matching.ts'
-import { COUNTING_MS, type TenantList } from '../../../broker/jobs/tenant-list.ts'
 import type { JobInfo } from '../../../broker/jobs/replies.ts'
+import { COUNTING_MS, type TenantList } from '../../../broker/jobs/tenant-list.ts'
 import { isError } from '../../../machine/command.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
 import { VALUE_BYTES_SHOWN } from './batches.ts'

@@ -1,7 +1,7 @@
 // What the subcommands of XJOB share: the queue and the group that they name, and their filter.
 
 import { Argv } from '../../../../base/argv.ts'
-import { TENANTS_LEVEL, JOBS_LEVEL, type Level } from '../../../../base/level.ts'
+import { JOBS_LEVEL, type Level, TENANTS_LEVEL } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Wait } from '../../../../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../../command.ts'
