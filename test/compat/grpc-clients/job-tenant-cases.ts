@@ -135,7 +135,6 @@ export const TENANT_CASES = {
     assert.ok(tenants.every(({ oldestWaitMs }) => oldestWaitMs >= 250 && oldestWaitMs < HOUR_MS))
     await program.ask('configureTenant', queue, { name: 'd', reset: true })
     assert.equal((await exactly(7, program, queue)).at(-1).tenant, 'd')
-    await program.ask('close', queue, { timeoutMs: 1 })
   },
 
   async 'tenants come in pages'({ program, queue }) {
@@ -187,7 +186,6 @@ export const TENANT_CASES = {
     assert.deepEqual(await program.ask('limits', queue), { maxRunning: 2, tenants: NO_LIMITS })
     await program.ask('configure', queue, { maxRunning: 0 })
     await exactly(4, program, queue)
-    await program.ask('close', queue, { timeoutMs: 1 })
   },
 
   async 'a bad name or weight changes nothing'({ program, queue }) {
