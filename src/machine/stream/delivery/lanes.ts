@@ -156,6 +156,16 @@ export class Lanes {
     return rows.valid && rows.word(1) === hash ? rows.id() : null
   }
 
+  /** Whether the entry `id` can be the active one of its lane. A later one that has not started is held for it. */
+  makesWayFor(id: StreamId, hash: number): boolean {
+    const head = this.headOf(hash)
+    if (head === null) return true
+    if (compareIds(head, id) <= 0 || this.stateOf(head) !== 'ready') return false
+    this.#setStateHere('held')
+    this.#countReadyHere(head, -1)
+    return true
+  }
+
   /** @param hash null: the entry has no order @returns false: the entry is in a lane already, and stays as it is */
   add(id: StreamId, hash: number | null, state: LaneState, tenantNumber = 0): boolean {
     if (!this.#byId.place(id)) return false
@@ -268,7 +278,7 @@ export class Lanes {
     })
   }
 
-  /** Tells the turns of the entry `id`, which is under the cursor of `pending`: it has got its owner and time, or with -1 loses them. */
+  /** Tells the turns: the entry `id` under the cursor of `pending` has an owner and a time, or with -1 loses them. */
   countPendingHere(pending: Rows, id: StreamId, change: number): void {
     const { turns } = this
     if (turns === null) return

@@ -49,7 +49,7 @@ export function seek(step: DeliveryStep, group: Group, id: StreamId): void {
   const isBack = compareIds(id, group.lastId) <= 0 && compareIds(id, stream.lastId) < 0
   stream.groups.place(group, id, isBack)
   const [turns, tenants] = [group.turns, stream.queue?.tenants]
-  if (turns && tenants) turns.skipsTo = skippedBy(id, stream.lastId, tenants.lastBacklogId)
+  if (turns && tenants) turns.skipTo(skippedBy(id, stream.lastId, tenants.lastBacklogId))
   const { pending } = group
   const failed: StreamId[] = []
   for (pending.seek(id); pending.valid; pending.next())

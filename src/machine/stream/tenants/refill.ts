@@ -23,7 +23,7 @@ import { foreseeMovingJobs } from '../jobs/table/forecasts.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, formatId, idAt, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
-import { noteEntered } from './backlogs.ts'
+import { awaitsLoad, noteEntered } from './backlogs.ts'
 import { tenantsOf } from './configuring.ts'
 import { BACKLOG_FIELDS, type BacklogName, backlogNameOf, scopedIdOf } from './names.ts'
 import { roomIn, windowLimits } from './window.ts'
@@ -33,13 +33,13 @@ export const REFILL = 'slotcast.refill'
 const STEP_BYTES = 1024 * 1024
 /** Approximate nanoseconds to move a job (`KeyspaceShared.strain`). */
 const JOB_WORK = 3_000
-/** Most changes set a backlog's alarm at once. For the others it is looked at after this time, or later if there are many. */
+/** Most changes set a backlog's alarm at once. The others wait for this time, or longer if there are many. */
 const LOOK_MS: Ms = 500
 const LOOK_MS_PER_BACKLOG: Ms = 1
 
 export type Refill = { readonly command: Argv; readonly count: number; readonly bytes: number }
 
-/** What a backlog needs at `now`. @param isFull memory or disk is full @returns the refill, or else when to ask again */
+/** What a backlog needs at `now`. @param isFull memory or disk is full @returns the refill, or when to ask again */
 export function refillOf(
   state: Keyspace,
   key: string,
@@ -49,7 +49,8 @@ export function refillOf(
 ): Refill | Ms {
   const { queue, tenant } = backlogNameOf(key) as BacklogName
   const stream = state.inspect(queue)
-  const room = stream?.type === 'stream' ? roomIn(stream, tenant, isFull ? 'drain' : 'refill') : 0
+  const takesJobs = stream?.type === 'stream' && !awaitsLoad(state, stream, tenant)
+  const room = takesJobs ? roomIn(stream, tenant, isFull ? 'drain' : 'refill') : 0
   const count = Math.min(room, backlog.length)
   if (room === 0 && backlog.length > 0)
     return now + LOOK_MS + state.table.backlogs.of(queue).size * LOOK_MS_PER_BACKLOG
@@ -117,11 +118,14 @@ function apply(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const queue = state.has(wanted.queue)
     ? targetOf({ state, at, budget: new TaskBudget() }, wanted.queue)
     : null
-  if (queue !== null && !isError(queue)) {
-    const moved = moveAll(queue, tenant, frontOf(wanted))
+  if (queue !== null && !isError(queue) && !awaitsLoad(state, queue.stream, tenant)) {
     const tenants = tenantsOf(queue.stream)
+    tenants.ledger.notice(tenant, backlog, tenants.lastBacklogId)
+    const moved = moveAll(queue, tenant, frontOf(wanted))
     tenants.lastBacklogId = laterId(tenants.lastBacklogId, backlog.lastId)
     backlog.trim(backlog.length - moved, null, false, 0)
+    tenants.ledger.noteFront(tenant, backlog)
+    state.noteChange(queue.key)
     state.shared.strain += moved * JOB_WORK
     state.noteChange(key)
     state.alarms.set(key, at.now)

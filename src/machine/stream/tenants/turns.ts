@@ -6,7 +6,8 @@
 // The group and its lanes report each change of an entry, and the tenant is then *filed* anew. They do not tell the
 // time, so only a read makes a tenant eligible that has waited for one. In snapshots:
 //
-//   head    := 0, clock, serial, next number, time of the last read, ID up to which backlogs are skipped
+//   head    := 0, clock, serial, next number, time of the last read, ID up to which backlogs are skipped,
+//              ID before and last ID of further ones that are skipped
 //   tenants := 1, list of tenants (tenant.ts)
 
 import type { Reader } from '../../../base/bytes.ts'
@@ -16,7 +17,8 @@ import { partsOfList, readId, readList, writeId } from '../../encoding/tagged-pa
 import { Heap } from '../../heap.ts'
 import { afterDeliveries, NO_DEBT } from '../delivery/delivery-rate.ts'
 import { DeliveryOrder } from '../groups/delivery-order.ts'
-import { type Half, MIN_ID, type StreamId } from '../stream-id.ts'
+import type { IdRange } from '../lineage.ts'
+import { compareIds, equalIds, type Half, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { TenantLimits } from './limits.ts'
 import {
   NUMBER_END,
@@ -33,6 +35,8 @@ export const TENANT_BYTES = 768
 const STRIDE = 720_720
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const turnLimits = { clockEnd: TURN_END / 2, wakesMax: 20_000 }
+
+const NO_IDS: IdRange = { after: MIN_ID, last: MIN_ID }
 
 /** The turn of a tenant that goes before all others, however many jobs it runs. */
 const FIRST = 0
@@ -57,6 +61,8 @@ function wakesFirst(a: Tenant, b: Tenant): boolean {
 export class Turns {
   /** The group passes over the jobs that had an ID up to this in a backlog, because it has sought beyond them. */
   skipsTo: StreamId = MIN_ID
+  /** It passes over these too. It had sought beyond them before a restore brought older ones. */
+  alsoSkips: IdRange = NO_IDS
   /** The entries in the lines of all tenants. */
   linedCount = 0
   /** The tenants that have lost a waiting job, so that their backlogs may be needed. Not part of the state. */
@@ -77,6 +83,30 @@ export class Turns {
   #startable = 0
   /** While rows are counted anew, no tenant is filed. */
   #isCounting = false
+
+  /** Whether the group passes over the job that has or had this ID in a backlog. */
+  skips(id: StreamId): boolean {
+    const { after, last } = this.alsoSkips
+    return (
+      compareIds(id, compareIds(id, after) > 0 ? laterId(last, this.skipsTo) : this.skipsTo) <= 0
+    )
+  }
+
+  get skipsAny(): boolean {
+    return !equalIds(this.skipsTo, MIN_ID) || !equalIds(this.alsoSkips.last, MIN_ID)
+  }
+
+  /** The group has been joined with an old one, which had these two IDs for its skip and its backlogs. */
+  skipAlso(skipsTo: StreamId, lastBacklogId: StreamId): void {
+    this.alsoSkips = { after: lastBacklogId, last: laterId(this.skipsTo, this.alsoSkips.last) }
+    this.skipsTo = skipsTo
+  }
+
+  /** The group has sought. */
+  skipTo(id: StreamId): void {
+    this.skipsTo = id
+    this.alsoSkips = NO_IDS
+  }
 
   get size(): number {
     return this.#byName.size
@@ -311,6 +341,7 @@ export class Turns {
   copy(): Turns {
     const copy = new Turns()
     copy.skipsTo = this.skipsTo
+    copy.alsoSkips = this.alsoSkips
     copy.#clock = this.#clock
     copy.#serial = this.#serial
     copy.#nextNumber = this.#nextNumber
@@ -324,7 +355,7 @@ export class Turns {
   }
 
   *#parts(): SnapshotParts {
-    const { skipsTo } = this
+    const { skipsTo, alsoSkips } = this
     const head = [this.#clock, this.#serial, this.#nextNumber, this.#now]
     const tenants: StoredTenant[] = []
     for (const { name, number, limits, debt, turn, since } of this.#byName.values())
@@ -332,7 +363,7 @@ export class Turns {
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
-    writeId(writer, skipsTo)
+    for (const id of [skipsTo, alsoSkips.after, alsoSkips.last]) writeId(writer, id)
     yield* partsOfList(TENANTS, tenants, writeTenant)
   }
 
@@ -347,6 +378,7 @@ export class Turns {
     turns.#nextNumber = reader.count()
     turns.#now = reader.count()
     turns.skipsTo = readId(reader)
+    turns.alsoSkips = { after: readId(reader), last: readId(reader) }
     const isNumber = turns.#nextNumber > 0 && turns.#nextNumber < NUMBER_END
     const fits = Math.max(turns.#clock, turns.#serial) < TURN_END * 0.75
     return isNumber && fits ? turns : 'turns are within their bounds'
