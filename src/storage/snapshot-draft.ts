@@ -36,8 +36,8 @@ const SYNC_BYTES = 8 * 1024 * 1024
 type Plan = {
   readonly shard: ShardId
   readonly meta: SnapshotMeta
-  /** The packs that it may refer to. */
-  readonly oldPacks: ReadonlySet<Pack>
+  /** The packs that it may refer to, each for the tiles that begin before a position. */
+  readonly oldPacks: ReadonlyMap<Pack, number>
   /** The pack for all other tiles. It has no file yet. */
   readonly newPack: Pack
   readonly places: Places
@@ -197,7 +197,8 @@ export class SnapshotDraft {
     const { oldPacks, newPack, places } = this.#plan
     const { bytes, checksum } = tile
     const place = places.get(tile)
-    const isStored = place?.checksum === checksum && oldPacks.has(place.pack as Pack)
+    const isStored =
+      place?.checksum === checksum && place.at < (oldPacks.get(place.pack as Pack) ?? 0)
     const { pack, at } = isStored ? place : { pack: newPack, at: this.#pack.end }
     const frame = { pack, at, offset: this.size, length: bytes.length, checksum }
     if (!isStored) this.#pack.extend(bytes.length).putBytes(bytes)

@@ -23,11 +23,16 @@ import {
   snapshotName,
 } from './snapshot-file.ts'
 
-/**
- * So many snapshots refer to a pack at most, so that damage which nobody has seen does not last. A snapshot also has no
- * more packs than this. Tests lower it.
- */
-export const packLimits = { uses: 64 }
+/** Tests lower these. */
+export const packLimits = {
+  /**
+   * So many snapshots refer to a pack at most, so that damage which nobody has seen does not last. A snapshot also has
+   * no more packs than this.
+   */
+  uses: 64,
+  /** A larger pack is given up in steps during its last uses, since one long snapshot would leave a long log. */
+  stepBytes: 16 * 1024 * 1024,
+}
 /**
  * The next snapshot does not refer to a pack of which the last one needs less than this share. The tiles of a pack
  * tend to die together, so a larger share would write many again just before their end.
@@ -43,7 +48,7 @@ export class SnapshotStore {
   /** The packs that a snapshot has referred to, until they are removed. */
   readonly #packs = new Set<Pack>()
   /** For each snapshot that is being written, the packs that it may refer to. */
-  readonly #held = new Set<ReadonlySet<Pack>>()
+  readonly #held = new Set<ReadonlyMap<Pack, number>>()
   readonly #places: Places = new WeakMap()
   #lastPackNumber = 0
 
@@ -226,14 +231,20 @@ export class SnapshotStore {
     }
   }
 
-  /** The packs that a shard's next snapshot may refer to. It writes the tiles of all others again. */
-  #usablePacks(shard: ShardId): Set<Pack> {
-    const usable = [...(this.#files.get(shard)?.at(-1)?.packs ?? [])]
-      .filter(([pack, needed]) => needed >= pack.bytes * NEEDED_SHARE_MIN)
-      .map(([pack]) => pack)
-      .filter(pack => pack.uses < packLimits.uses && !pack.isSuspect)
-      .filter(pack => this.#sizeOf(pack.path) >= pack.bytes)
-    return new Set(usable.sort((a, b) => b.number - a.number).slice(0, packLimits.uses - 1))
+  /** The packs that a shard's next snapshot may refer to, and up to where. It writes all other tiles again. */
+  #usablePacks(shard: ShardId): Map<Pack, number> {
+    const { uses, stepBytes } = packLimits
+    const last = [...(this.#files.get(shard)?.at(-1)?.packs ?? [])]
+    const usable = new Map<Pack, number>()
+    for (const [pack, needed] of last.sort(([a], [b]) => b.number - a.number)) {
+      const usesLeft = uses - Math.max(pack.uses, usable.size + 1)
+      const step = Math.max(stepBytes, (2 * pack.bytes) / uses)
+      // The part that earlier steps have given up does not count, or the last quarter would go at once.
+      const isNeeded = needed >= Math.min(pack.bytes, (usesLeft + 1) * step) * NEEDED_SHARE_MIN
+      if (usesLeft > 0 && isNeeded && !pack.isSuspect && this.#sizeOf(pack.path) >= pack.bytes)
+        usable.set(pack, usesLeft * step)
+    }
+    return usable
   }
 
   #unneededPacks(): Pack[] {

@@ -20,7 +20,7 @@ export function useSmallTables({
   blockLimits.records = blockRecords
   Object.assign(rowLimits, { changesMin: 4, bucketRows: 8 })
   tileLimits.bytesMin = 16
-  packLimits.uses = 6
+  Object.assign(packLimits, { uses: 6, stepBytes: 64 })
   Object.assign(sweepLimits, { stepRecords: 16, garbageMin: 8 })
   return () => {
     for (const [i, limits] of ALL.entries()) Object.assign(limits, USUAL[i])

@@ -144,6 +144,29 @@ test('damage that nobody reads does not last', () => {
   assert.equal(rig.crash().shard(1).damaged, null)
 })
 
+for (const restarts of [false, true])
+  test(`a large pack is written again in steps, ${restarts ? 'with' : 'without'} restarts`, t => {
+    const usual = { ...packLimits }
+    t.after(() => Object.assign(packLimits, usual))
+    Object.assign(packLimits, { uses: 16, stepBytes: TILE_BYTES })
+    const rig = started()
+    let tiles = tilesOf(32)
+    take(rig, 1, tiles)
+    const [large] = filesOf(rig, '.pack')
+    const written = []
+    for (let index = 2; index <= 17; index += 1) {
+      tiles.push(...tilesOf(1))
+      written.push(take(rig, index, tiles) - 1)
+      assert.deepEqual(read(rig), stateOf(tiles))
+      if (!restarts) continue
+      rig.restart()
+      tiles = load(rig)
+    }
+    assert.ok(!filesOf(rig).includes(large))
+    // A start forgets what was given up, so it finds the last quarter mostly dead.
+    assert.ok(Math.max(...written) <= (restarts ? 8 : 4), `${written}`)
+  })
+
 test('the number of packs has a bound, also across restarts', () => {
   const rig = started()
   let tiles = []
