@@ -90,6 +90,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
       replicas.get(shard)?.raft.reportSnapshot(peer, ok)
       if (!ok) disks.onSnapshotFailed(shard, peer)
     },
+    onUnreadable: (shard, index) => repairs.onUnreadable(shard, index),
     logBytes,
     holdExtents: shard => replicas.get(shard)?.machine.keeper?.holdRecorded() ?? null,
     copyBytesPerSecond: () => meta.map.settings.copyBytesPerSecond,
@@ -98,7 +99,7 @@ export function joinMembers(ports: MembersPorts, { node, cluster }: NodeConfig):
     isExhausted: () => ports.restoreMemory().restoreBytes === 0,
     collect: ports.collectGarbage,
   })
-  const repairs = new Repairs({ ...common, taker, sender }, replicas)
+  const repairs: Repairs = new Repairs({ ...common, taker, sender }, replicas)
   const pins = new Pins(ports, cluster.backup)
   const reader = new BackupReader({
     ...common,

@@ -393,3 +393,18 @@ test('a replica whose pack is damaged is repaired by its leader', t => {
   story.settle()
   story.cluster.invariants.compareStates(story.running)
 })
+
+for (const damage of ['fail', 'flipBit'] as const)
+  test(`a quiet leader that cannot read a pack (${damage}) writes it again for a late follower`, t => {
+    t.after(useSmallTables({ hashes: 2 ** 42, records: 2 ** 30 }))
+    const story = new TableScenario('unreadable pack')
+    story.cluster.crash(FOLLOWER, 'kill')
+    story.fill('a', 300)
+    story.pass(5_000)
+    story.save()
+    for (const node of story.running) story.disk(node)[damage](packsAt(story, node).at(-1), 9)
+    story.cluster.start(FOLLOWER)
+    story.awaitInstall(FOLLOWER)
+    story.settle()
+    story.cluster.invariants.compareStates(story.running)
+  })

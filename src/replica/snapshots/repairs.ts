@@ -102,6 +102,15 @@ export class Repairs {
     this.#requests.push({ shard, peer, to, beyond: lastIndex, term, isDamaged })
   }
 
+  /** Replaces this leader's snapshot at `index`, which a peer waits for. A quiet shard would never take another. */
+  onUnreadable(shard: ShardId, index: Index): void {
+    const source = this.#replicas.get(shard)
+    if (source?.isLeader !== true) return
+    // The new file needs a later index for its name. The next attempt to send fails too, and finds that entry applied.
+    if (source.applied > index) this.#ports.taker.want(shard)
+    else source.raft.propose([NOTHING])
+  }
+
   /** Asks the leaders of damaged replicas on this node. */
   #ask(): void {
     const now = this.#ports.clock.monotonic()

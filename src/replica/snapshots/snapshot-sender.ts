@@ -16,6 +16,7 @@ import type { Logger } from '../../base/log.ts'
 import { nodeOf, type ReplicaId } from '../../base/replica-id.ts'
 import type { Index, Ms, NodeId, ShardId } from '../../base/types.ts'
 import type { Message, SnapshotMeta } from '../../raft/message.ts'
+import { asDiskError, type DiskError } from '../../storage/disk.ts'
 import type { SnapshotFile } from '../../storage/snapshot-file.ts'
 import type { Storage } from '../../storage/storage.ts'
 import type { Outbox } from '../loop/outbox.ts'
@@ -71,6 +72,8 @@ export type SenderPorts = {
   readonly schedule: () => void
   /** Tells Raft how a transfer ended. */
   readonly report: (shard: ShardId, peer: ReplicaId, ok: boolean) => void
+  /** The snapshot at `index` could not be opened or read. */
+  readonly onUnreadable: (shard: ShardId, index: Index) => void
   readonly copyBytesPerSecond: () => number
   /** See `ExtentKeeper.holdRecorded`. Absent or null: the shard has no extents. */
   readonly holdExtents?: (shard: ShardId) => HeldExtents | null
@@ -96,12 +99,12 @@ export class SnapshotSender {
   send(shard: ShardId, message: Message, isCopy = false): void {
     const meta = message.snapshot
     if (meta === null) return
-    const { storage, clock, report } = this.#ports
+    const { clock, report } = this.#ports
     const to = nodeOf(message.to)
     const old = this.#find(shard, to)
     if (old !== undefined) this.#close(old)
     const isPaused = clock.monotonic() < (this.#pauses.get(`${shard}/${to}`)?.until ?? 0)
-    const file = !isPaused && this.hasPlace(to, isCopy) ? storage.snapshots.open(shard, meta) : null
+    const file = !isPaused && this.hasPlace(to, isCopy) ? this.#open(shard, to, meta) : null
     if (file === null) {
       // A newer snapshot has replaced this one, or it has to wait. Raft asks again.
       report(shard, message.to, false)
@@ -248,17 +251,29 @@ export class SnapshotSender {
       transfer.reading = false
       if (!this.#transfers.includes(transfer)) return
       if (error !== null) {
-        this.#ports.logger.warn(
-          { shard: transfer.shard, error: error.message },
-          'a snapshot could not be read',
-        )
-        this.#pause(transfer)
+        this.#noteUnreadable(transfer, error)
         this.#end(transfer, false)
         return
       }
       this.#sendChunk(transfer, offset, bytes)
       this.#ports.schedule()
     })
+  }
+
+  #open(shard: ShardId, to: NodeId, meta: SnapshotMeta): SnapshotFile | null {
+    try {
+      return this.#ports.storage.snapshots.open(shard, meta)
+    } catch (error) {
+      this.#noteUnreadable({ shard, to, meta }, asDiskError(error))
+      return null
+    }
+  }
+
+  #noteUnreadable(failed: Pick<Transfer, 'shard' | 'to' | 'meta'>, error: DiskError): void {
+    const { shard, meta } = failed
+    this.#ports.logger.warn({ shard, error: error.message }, 'a snapshot could not be read')
+    this.#pause(failed)
+    this.#ports.onUnreadable(shard, meta.index)
   }
 
   #keepsLongLog({ shard, kept, file, extentBytes }: Transfer): boolean {
@@ -294,7 +309,7 @@ export class SnapshotSender {
     return this.#transfers.find(each => each.shard === shard && each.to === to)
   }
 
-  #pause({ shard, to }: Transfer): void {
+  #pause({ shard, to }: Pick<Transfer, 'shard' | 'to'>): void {
     const last = this.#pauses.get(`${shard}/${to}`)
     const ms = last === undefined ? PAUSE_MS : Math.min(last.ms * 2, PAUSE_MS_MAX)
     this.#pauses.set(`${shard}/${to}`, { ms, until: this.#ports.clock.monotonic() + ms })

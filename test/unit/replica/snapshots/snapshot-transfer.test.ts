@@ -52,6 +52,7 @@ function rig(
     logger: from.logger,
     schedule,
     report: (_shard, _peer, ok) => reports.push(ok),
+    onUnreadable: () => {},
   })
   const receiver = new SnapshotReceiver(to.storage, answers, to.logger, schedule)
   const received: Buffer[] = []
