@@ -65,6 +65,8 @@ abstract class Run {
   /** Null: the follower has extents, which a restored one would lack. */
   protected readonly followers: Followers | null = null
   readonly #stored = new StoredMachine()
+  /** The alarms up to this time have rung before the clock went back. Only a read sets them again. */
+  #latest = 0
 
   constructor(random: Prng, hasExtents: boolean) {
     const { q } = this
@@ -130,7 +132,9 @@ abstract class Run {
   }
 
   protected setClockBack(): void {
+    this.#latest = Math.max(this.#latest, this.q.now)
     this.q.now -= this.random.between(1, 200)
+    this.said.push(`the clock goes back to ${this.q.now}`)
   }
 
   protected setFull(isFull: boolean): void {
@@ -172,9 +176,9 @@ abstract class Run {
     const { q } = this
     const end = q.now + Math.ceil(ms)
     for (q.ring(); q.now < end; q.ring()) {
-      const before = this.#servable(q.now)
+      const [before, isNew] = [this.#servable(q.now), q.now >= this.#latest]
       q.now = Math.min(end, Math.ceil(q.machine.alarms.next))
-      const isMissed = name => !before.includes(name)
+      const isMissed = name => isNew && !before.includes(name)
       assert.deepEqual(this.#servable(q.now - 1).filter(isMissed), [], 'an alarm rings in time')
     }
   }
