@@ -278,7 +278,10 @@ export class Lanes {
     })
   }
 
-  /** Tells the turns of the entry `id`, which is under the cursor of `pending`: it has got its owner and time, or with -1 loses them. */
+  /**
+   * Tells the turns of the entry `id`, which is under the cursor of `pending`: it has got its owner and time, or with
+   * -1 loses them.
+   */
   countPendingHere(pending: Rows, id: StreamId, change: number): void {
     const { turns } = this
     if (turns === null) return

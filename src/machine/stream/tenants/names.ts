@@ -70,7 +70,11 @@ export function backlogIdOf(entry: EntryFields): StreamId | null {
   return at < 0 ? null : parseId(asArgv(entry), at / 2)
 }
 
-/** `q` and `{q}` have the same companions otherwise, but each has backlogs of its own. @returns null: it can have none */
+/**
+ * `q` and `{q}` have the same companions otherwise, but each has backlogs of its own.
+ *
+ * @returns null: it can have none
+ */
 export function backlogKeyOf(queue: string, tenant: string): string | null {
   const isTag = queue.startsWith('{') && queue.indexOf('}') === queue.length - 1
   return SUFFIX.test(`${queue}:`)

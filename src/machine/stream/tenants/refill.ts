@@ -33,13 +33,21 @@ export const REFILL = 'slotcast.refill'
 const STEP_BYTES = 1024 * 1024
 /** Approximate nanoseconds to move a job (`KeyspaceShared.strain`). */
 const JOB_WORK = 3_000
-/** Most changes set a backlog's alarm at once. For the others it is looked at after this time, or later if there are many. */
+/**
+ * Most changes set a backlog's alarm at once. For the others it is looked at after this time, or later if there are
+ * many.
+ */
 const LOOK_MS: Ms = 500
 const LOOK_MS_PER_BACKLOG: Ms = 1
 
 export type Refill = { readonly command: Argv; readonly count: number; readonly bytes: number }
 
-/** What a backlog needs at `now`. @param isFull memory or disk is full @returns the refill, or else when to ask again */
+/**
+ * What a backlog needs at `now`.
+ *
+ * @param isFull memory or disk is full
+ * @returns the refill, or else when to ask again
+ */
 export function refillOf(
   state: Keyspace,
   key: string,
