@@ -23,7 +23,8 @@ export const LINED_BYTES_MAX = 4 * limits.deliveryBytesMax
 function laneOf(lanes: Lanes, entry: EntryFields, orderBy: string, tenant: string): number | null {
   const order = hashOf(lanes, entry, orderBy)
   if (order === null || tenant === '') return order
-  return (order ^ halfSipOfText(lanes.secret[0], lanes.secret[1], tenant)) >>> 0
+  // The XOR of both hashes would be 0 for every tenant whose ordering key is its name.
+  return halfSipOfText(lanes.secret[0] ^ order, lanes.secret[1], tenant) >>> 0
 }
 
 /**
