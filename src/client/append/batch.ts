@@ -149,7 +149,7 @@ export class Batch implements CallBatch {
   }
 }
 
-/** The shard has to remember the reply. That to a job with an `id` or a tenant is about twice as long, plus the name. */
+/** The shard remembers the reply. That to a job with an `id` or a tenant is about twice as long, plus the name. */
 function replyWeightOf(head: readonly Word[], appends: readonly Append[]): number {
   if (!head.includes('TENANTS')) return appends.length * (head.includes('JOB') ? 2 : 1)
   let bytes = 0
