@@ -352,7 +352,7 @@ export class Queue<Data = unknown, Input = Data> {
     return this.#host.version.require(feature, options, TENANTS_LEVEL)
   }
 
-  /** The jobs in a state that fit the options, page by page. Of those that are done, only ones with an `id` are known. */
+  /** The jobs in a state that fit the options, page by page. Done jobs are known only if they have an `id`. */
   list(
     state: JobState,
     options: ListOptions = {},
