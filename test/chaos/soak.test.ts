@@ -12,7 +12,7 @@ const chaos = (args: string) => runProgram(join(import.meta.dirname, 'main.ts'),
 test('all features work at once under faults, and a restore equals its source', async t => {
   const { code, text } = await chaos(`--soak 0.3 --seed ${SLOTCAST_SEED}`)
   assert.equal(code, 0, text)
-  assert.match(text, /restore: all \d\d keys equal/)
+  assert.match(text, /restore: all \d{2,3} keys equal/)
   for (const [, fault, skip] of text.matchAll(/(\S+) is left out: (.*)/g))
     await t.test(fault, { skip })
   t.diagnostic(`${text.match(/faults: .*/)}`)
