@@ -344,7 +344,7 @@ export const queueBugs: readonly Planted[] = [
         to: 'if (a !== b) return a.number < b.number',
       },
     ],
-    caughtBy: { ...MODEL, seeds: '1..500' },
+    caughtBy: { ...MODEL, seeds: '1..500', likely: 11 },
   },
   {
     name: 'add-overtakes-backlog',
@@ -356,7 +356,7 @@ export const queueBugs: readonly Planted[] = [
         to: 'hasRoom',
       },
     ],
-    caughtBy: { ...MODEL, seeds: '1..500' },
+    caughtBy: { ...MODEL, seeds: '1..500', likely: 10 },
   },
   {
     name: 'retries-ignore-concurrency',
@@ -368,7 +368,7 @@ export const queueBugs: readonly Planted[] = [
         to: 'concurrency === 0 || this.retryCount > 0 ? NEVER',
       },
     ],
-    caughtBy: { ...MODEL, seeds: '1..500' },
+    caughtBy: { ...MODEL, seeds: '1..500', likely: 18 },
   },
   {
     name: 'moved-tenant-has-no-limits',
@@ -380,6 +380,6 @@ export const queueBugs: readonly Planted[] = [
         to: 'writeLimits(writer, {})\n  for (const value of [0,',
       },
     ],
-    caughtBy: { ...MODEL, seeds: '1..500' },
+    caughtBy: { ...MODEL, seeds: '1..500', likely: 162 },
   },
 ]
