@@ -251,6 +251,8 @@ function parentsIn(
   const parents = new Map<string, string>()
   for (const { key, value } of scope.recordsIn(keyspace)) {
     if (!(value instanceof Stream) || !isWanted(key, matches)) continue
+    // The backlog of the tenant `a:later` is no companion of that of `a`.
+    if (backlogNameOf(key) !== null) continue
     for (const companion of [laterKeyOf(key), ...deadLetterKeysOf(key, value)])
       if (companion !== null && keyspace.recordOf(companion) !== null) parents.set(companion, key)
   }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type PastKey, pastKeys } from '../../../../src/backup/restore/past-keys.ts'
+import { type PastKey, pastKeys, queuePartOf } from '../../../../src/backup/restore/past-keys.ts'
 import { placed } from '../../../../src/backup/restore/placement.ts'
 import { reshape } from '../../../../src/backup/restore/reshape.ts'
 import { TENANTS_LEVEL } from '../../../../src/base/level.ts'
@@ -244,6 +244,18 @@ test('a queue that was made anew gets the limits that it has not been given agai
     q.read('q', 10).map(({ data }) => data[2]),
     ['c', 'c', 'c'],
   )
+})
+
+test("a backlog belongs to its queue, also if its name is that of another one's companion", t => {
+  t.after(useSmallWindows())
+  const q = new Queue()
+  for (const tenant of ['b', 'b:later']) q.add('x', tenant, 10)
+  const backlogs = q.keys('*').filter(({ backlog }) => backlog !== undefined)
+  assert.deepEqual(
+    backlogs.map(key => queuePartOf(key)?.stream),
+    ['q', 'q'],
+  )
+  assert.equal(q.keys('{q}:@tenant:b').length, 1)
 })
 
 test('a seek skips the backlogs of its own queue, and none of the other', t => {
