@@ -29,15 +29,15 @@ public final class JobFilter {
       return this;
     }
 
-    /** The id that the job was added with begins with this. */
+    /** The id that the job was added with begins with this, which must not be empty. */
     public Builder idPrefix(String prefix) {
-      filter.setIdPrefix(Values.nameOrEmpty("the prefix of the id", prefix));
+      filter.setIdPrefix(Values.name("the prefix of the id", prefix));
       return this;
     }
 
-    /** The reason of the job's last failure contains this. */
+    /** The reason of the job's last failure contains this, which must not be empty. */
     public Builder errorContains(String text) {
-      filter.setErrorContains(Values.nameOrEmpty("the text of the error", text));
+      filter.setErrorContains(Values.name("the text of the error", text));
       return this;
     }
 

@@ -133,6 +133,12 @@ class JobQueueTest {
   }
 
   @Test
+  void anEmptyTextDoesNotMakeAFilterFitAllJobs() {
+    assertThrows(IllegalArgumentException.class, () -> JobFilter.builder().idPrefix(""));
+    assertThrows(IllegalArgumentException.class, () -> JobFilter.builder().errorContains(""));
+  }
+
+  @Test
   void anOldClusterGetsNoTenantAndNoFilter() {
     var filter = JobFilter.builder().tenant("acme").build();
     var limits = TenantSettings.builder().concurrency(1).build();
