@@ -164,6 +164,19 @@ test('bad requests and missing rights are refused with their cause', () => {
   assert.equal(site.all('REMOVE', 'waiting', { tenant: 'a' }), 9)
 })
 
+test("the rights to a queue's partitions are enough to change the dead jobs of a further group", () => {
+  const site = new Finding('group rights', 4, { groups: ['audit'] })
+  site.put(jobsOf('a', 3))
+  site.nth(
+    site.ending(() => ({ kind: 'rejected', reason: 'no' }), { group: 'audit' }),
+    3,
+  )
+  site.redis('ACL SETUSER default resetkeys ~q ~q:*')
+  site.pass(500)
+  assert.equal(site.call('remove', { by: 'id', name: 'j0', tenant: 'a', group: 'audit' }), true)
+  assert.equal(site.all('REMOVE', 'dead', { tenant: 'a' }, 'audit'), 2)
+})
+
 test('below version 16 filters and the calls for them are refused', () => {
   const cluster = new Cluster(new Scheduler(), new Prng('15'), PLAIN_KNOBS)
   const helloOf = (identity, to) => ({

@@ -86,7 +86,7 @@ export function changeMatching(
   const denial = ports.denial(caller, [
     'XJOB',
     action,
-    layout.name,
+    layout.keys[first] as string,
     'ID',
     'j',
     ...groupWords(group),
