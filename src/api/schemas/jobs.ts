@@ -204,7 +204,11 @@ export const RetriedDead = z.object({
 
 export const Matching = z.strictObject({
   state: JobState.describe('Only dead and delayed jobs can be retried.'),
-  filter: Filter.describe('An empty one fits all jobs.'),
+  // A text that is empty by mistake must not choose all jobs.
+  filter: Filter.extend({
+    idPrefix: Filter.shape.idPrefix.unwrap().min(1).optional(),
+    errorContains: Filter.shape.errorContains.unwrap().min(1).optional(),
+  }).describe('An empty one fits all jobs.'),
   after: z.string().optional(),
 })
 

@@ -137,6 +137,14 @@ test("a tenant's jobs are found, counted, retried and removed by a filter", asyn
     await api.refusal('retryMatchingJobs', { params, body: { state: 'done', filter } }),
     /^400 .*only dead and delayed/,
   )
+  for (const [id, query, body, why] of [
+    ['retryDeadJobs', { tenant: 'idle' }, {}, /^400 .*no tenant in its query/],
+    ['deleteJobQueue', { tenant: 'idle' }, undefined, /^400 .*no tenant in its query/],
+    ['removeMatchingJobs', { idPrefix: 'z' }, { state: 'dead', filter: {} }, /^400 .*no idPrefix/],
+    ['removeMatchingJobs', {}, { state: 'dead', filter: { idPrefix: '' } }, /^400 .*idPrefix/],
+  ] as const)
+    assert.match(await api.refusal(id, { params, query, body } as never), why)
+  assert.equal((await api.ask('getJobQueue', { params })).counts.dead, 1)
 })
 
 test("an operator's settings outlast the defaults of a worker, until a reset", async () => {

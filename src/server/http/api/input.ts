@@ -2,6 +2,7 @@
 
 import * as z from 'zod'
 import type { Operation } from '../../../api/operations.ts'
+import type { OperationId } from '../../../api/routes.ts'
 import { BodyFault, type BodyRoom, type Exchange, NO_BODY, readBody } from '../request-body.ts'
 import type { Match } from '../router.ts'
 import { HttpFault } from './faults.ts'
@@ -15,8 +16,22 @@ export function paramsOf({ params }: Operation, match: Match): unknown {
   return params && fromWords(params, name => [match.params.get(name) as Buffer])
 }
 
-/** Parameters that the schema does not have are ignored. @throws HttpFault */
+/** Other routes take a filter in the query. These would ignore it, and so change the jobs of all tenants. */
+const WITHOUT_FILTER: Partial<Record<OperationId, string>> = {
+  addJobs: 'give each job its tenant in the body',
+  configureJobQueue: 'use queue/tenants for one tenant',
+  deleteJobQueue: 'use queue/remove-matching',
+  retryDeadJobs: 'use queue/retry-matching',
+  retryMatchingJobs: 'put it into the filter in the body',
+  removeMatchingJobs: 'put it into the filter in the body',
+}
+const FILTER_NAMES = ['tenant', 'idPrefix', 'errorContains']
+
+/** Parameters that the schema does not have are ignored, except a filter. @throws HttpFault */
 export function queryOf({ query }: Operation, match: Match): unknown {
+  const hint = WITHOUT_FILTER[match.id]
+  const stray = hint && FILTER_NAMES.find(name => match.query.all(name).length > 0)
+  if (stray) throw new HttpFault(400, `this route takes no ${stray} in its query: ${hint}`)
   return query && fromWords(query, name => match.query.all(name))
 }
 
