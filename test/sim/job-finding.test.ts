@@ -201,6 +201,9 @@ test('below version 16 filters and the calls for them are refused', () => {
   ])
     assert.match(String(site.redis(`XJOB ${line}`)), /before all nodes are upgraded/, line)
   assert.equal(site.call('list', { listed: 'waiting', filter: {} }).jobs.length, 1)
+  // Programs copy the settings of one queue to another.
+  site.call('configure', { settings: { leaseMs: 5_000 } })
+  assert.equal(site.call('configure', { settings: site.call('describe').settings }), null)
 })
 
 test('a backlog on disk is removed from its front, and every read is foreseen', () => {

@@ -98,10 +98,12 @@ const QueueSettings = z.strictObject({
   paused: z.boolean(),
   retentionMs: Count.describe('Finished entries are kept until they are this old; 0: not by age.'),
   groups: z.array(z.string()).describe('Those beside `workers`. A change only adds groups.'),
-  maxRunning: Count.describe(
-    'How many jobs run at once; 0: no limit. A change needs cluster version 16, and a queue without partitions.',
+  maxRunning: Count.optional().describe(
+    'How many jobs run at once; 0: no limit. It needs cluster version 16, and a queue without partitions.',
   ),
-  tenants: TenantLimits.describe('The limits of each tenant that has none of its own.'),
+  tenants: TenantLimits.optional().describe(
+    'The limits of each tenant that has none of its own, from cluster version 16 on.',
+  ),
 })
 
 export const QueueChange = QueueSettings.extend({

@@ -15,6 +15,8 @@ import { itemsOf, namedIn, numberIn, textIn } from './replies.ts'
 type Figures = ReadonlyMap<string, Reply>
 type Whole<T> = { readonly [Name in keyof T]-?: NonNullable<T[Name]> }
 type Defaults = Whole<Omit<TenantSettings, 'pausedForMs' | 'reset'>>
+/** Below cluster version 16 they are absent, because Configure would refuse a copy of the settings that has them. */
+type Limits = { readonly maxRunning?: number; readonly tenants?: Defaults }
 export type JobCounts = Readonly<Record<JobState | 'schedules', number>>
 
 export type QueueDescription = {
@@ -24,7 +26,7 @@ export type QueueDescription = {
   /** How many dead jobs each further group has. */
   readonly deadOfGroups: ReadonlyMap<string, number>
   /** Null: nobody has set the queue up. */
-  readonly settings: (Whole<Omit<QueueSettings, 'tenants'>> & { readonly tenants: Defaults }) | null
+  readonly settings: (Whole<Omit<QueueSettings, keyof Limits>> & Limits) | null
   /** `error` is empty if the partition has answered. */
   readonly partitions: readonly { key: string; counts: JobCounts; error: string }[]
 }
@@ -97,11 +99,13 @@ function deadOfGroupsIn(all: readonly Figures[]): Map<string, number> {
 function settingsIn(figures: Figures): QueueDescription['settings'] {
   const number = (name: string): number => numberIn(figures.get(name))
   return {
-    maxRunning: number('maxinflight'),
-    tenants: {
-      ...{ concurrency: 0, rate: [0, 0], weight: 1, paused: false },
-      ...JSON.parse(textIn(figures.get('tenant-defaults')) || '{}'),
-    },
+    ...(figures.has('maxinflight') && {
+      maxRunning: number('maxinflight'),
+      tenants: {
+        ...{ concurrency: 0, rate: [0, 0], weight: 1, paused: false },
+        ...JSON.parse(textIn(figures.get('tenant-defaults')) || '{}'),
+      },
+    }),
     leaseMs: number('lease'),
     maxDeliveries: number('maxdeliveries'),
     backoffMs: [number('backoff-min'), number('backoff-max')],

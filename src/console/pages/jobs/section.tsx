@@ -76,7 +76,7 @@ function IfJobs(props: {
 function noteOf(settings: JobQueue['settings']): string {
   if (settings === null) return 'no worker has started yet'
   if (settings.paused) return 'paused'
-  const { timeoutMs, maxRunning } = settings
+  const { timeoutMs, maxRunning = 0 } = settings
   return [
     timeoutMs > 0 && `time limit ${exactDuration(timeoutMs)}`,
     maxRunning > 0 && `at most ${count(maxRunning)} running`,

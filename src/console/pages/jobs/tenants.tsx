@@ -23,7 +23,7 @@ const PAGE_SIZE = 15
 const EVERY_MS = 5_000
 const NO_LIMIT = 'no limit'
 
-type Limits = NonNullable<JobQueue['settings']>['tenants']
+type Limits = NonNullable<NonNullable<JobQueue['settings']>['tenants']>
 type Props = { queue: Bytes; of: JobQueue }
 
 const NO_LIMITS: Limits = { concurrency: 0, rate: null, weight: 1, paused: false }

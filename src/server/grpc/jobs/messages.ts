@@ -151,7 +151,7 @@ export function descriptionMessageOf({
             retention: durationOrNone(settings.retentionMs),
             groups: [...settings.groups],
             maxRunning: settings.maxRunning,
-            tenants: tenantSettingsMessageOf(settings.tenants),
+            tenants: settings.tenants && tenantSettingsMessageOf(settings.tenants),
           },
   }
 }

@@ -92,7 +92,7 @@ function settingsIn({ settings }: QueueDescription): JobQueue['settings'] {
     groups: [...same.groups],
     backoff: { minMs: backoffMs[0], maxMs: backoffMs[1] },
     rate: rateIn(rate),
-    tenants: { ...tenants, rate: rateIn(tenants.rate) },
+    ...(tenants && { tenants: { ...tenants, rate: rateIn(tenants.rate) } }),
   }
 }
 
