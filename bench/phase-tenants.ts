@@ -109,7 +109,7 @@ async function flood(context: Context, queue: Queue, { flood, seconds }: Size): 
     const now = performance.now()
     counted += Number(now >= times.from)
     adds.push(queue.add(now, { id: randomUUID(), tenant: `quiet-${n % QUIET_TENANTS}` }))
-    await sleep(start + ((n + 1) * 1_000) / QUIET_PER_SECOND - now)
+    await sleep(Math.max(0, start + ((n + 1) * 1_000) / QUIET_PER_SECOND - now))
   }
   await Promise.all(adds)
   await sleep(10 * JOB_MS)
