@@ -10,6 +10,7 @@ import type { HeldJobs } from './held-jobs.ts'
 import type { ReadEntry, ReadJobs } from './job-reader.ts'
 import { LastAttempts } from './last-attempts.ts'
 import type { LinkHost } from './link.ts'
+import { Stagger } from './stagger.ts'
 import type { WorkedQueue, WorkedStream } from './worked-queue.ts'
 
 /** An estimate may be out of date, so a read asks for at least this part of the free capacity. */
@@ -21,12 +22,14 @@ export class ReadScheduler {
   readonly #concurrency: number
   readonly #queues: readonly WorkedQueue[]
   readonly #held: HeldJobs
+  readonly #stagger: Stagger
 
   constructor(host: LinkHost, queues: readonly WorkedQueue[], held: HeldJobs) {
     this.lastAttempts = new LastAttempts(host.commands, held, () => host.proceed())
     this.#concurrency = host.open.concurrency
     this.#queues = queues
     this.#held = held
+    this.#stagger = new Stagger(host)
   }
 
   /** How many more jobs the worker may get now. Adopted jobs can make it negative. */
@@ -40,9 +43,15 @@ export class ReadScheduler {
     return this.isDraining || this.#held.hasLastAttempt ? 0 : capacity
   }
 
+  /** The capacity that reads may take now. */
+  get #offered(): number {
+    return Math.max(0, this.#capacity - this.#stagger.heldBack)
+  }
+
   read(): void {
     if (this.#capacity <= 0) return
     if (this.lastAttempts.awaited.size > 0 && this.#readLastAttempts()) return
+    this.#stagger.noteFree(this.#capacity)
     for (const queue of this.#queues) {
       const isLast = queue === this.#queues.at(-1)
       // Later queues get the capacity that a read has left, so it takes all, and no other read overlaps it.
@@ -68,6 +77,8 @@ export class ReadScheduler {
       else for (const entry of read.entries()) deliverOne(entry)
     }
     this.lastAttempts.noteRead(stream, awaited)
+    if (held.count === this.#concurrency && this.#queues.some(queue => queue.hasTenants))
+      this.#stagger.noteFull()
   }
 
   #isHeldUp(stream: WorkedStream): boolean {
@@ -82,7 +93,7 @@ export class ReadScheduler {
   #readFairly(queue: WorkedQueue): boolean {
     const { streams, turn } = queue
     if (!queue.hasTenants || streams.length <= 1) return false
-    const capacity = this.#capacity
+    const capacity = this.#offered
     const indexes = streams.map((_, i) => (turn + 1 + i) % streams.length)
     const claims = indexes.map(index => this.#claimOf(streams[index] as WorkedStream))
     const isWanted = streams.some(({ reader }) => reader.estimate > 0)
@@ -110,7 +121,7 @@ export class ReadScheduler {
 
   #readInTurn(queue: WorkedQueue, share: number): void {
     const { streams } = queue
-    let capacity = this.#capacity
+    let capacity = this.#offered
     for (let left = streams.length; left > 0 && capacity > 0; left -= 1) {
       queue.turn = (queue.turn + 1) % streams.length
       const stream = streams[queue.turn] as WorkedStream
@@ -118,7 +129,7 @@ export class ReadScheduler {
       const { available } = reader
       if (available === 0 || this.#isHeldUp(stream)) continue
       reader.read(Math.min(capacity, Math.max(available, Math.ceil(capacity * share))))
-      capacity = this.#capacity
+      capacity = this.#offered
     }
   }
 

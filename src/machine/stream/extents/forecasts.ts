@@ -167,7 +167,8 @@ export function forecastJobs(state: Keyspace, argv: Argv, at: Forecasting): void
 }
 
 function foreseeNamedJobs(state: Keyspace, argv: Argv): void {
-  if (isOnWorkers(argv)) foreseePendingJobs(state, argv.key(1), () => namedIds(argv))
+  if (isOnWorkers(argv))
+    foreseePendingJobs(state, argv.key(1), () => namedIds(argv), argv.is(0, 'XACK'))
 }
 
 /** The entries that a command names. Of those that it renews, only the ones with progress have a record to change. */

@@ -8,13 +8,13 @@ import { type IdSeries, idIn } from '../../../../base/id-series.ts'
 import type { Ms } from '../../../../base/types.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
 import { laterKeyOf, targetKeysOf } from '../../delivery/companions.ts'
-import { readNotes } from '../../delivery/notes.ts'
+import { findValue, readNotes } from '../../delivery/notes.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
 import { StoredRun } from '../../extents/stored-run.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, type StreamId } from '../../stream-id.ts'
 import { scopedIdOf } from '../../tenants/names.ts'
-import { WORKERS } from '../format.ts'
+import { JOB_FIELDS, WORKERS } from '../format.ts'
 import type { Generation } from './generation.ts'
 import { JobTable } from './job-table.ts'
 import { tableKeyOf } from './table-key.ts'
@@ -91,11 +91,16 @@ function streamAt(state: Keyspace, key: string | null): Stream | null {
   return value?.type === 'stream' ? value : null
 }
 
-/** For entries of `queue` that move or end if they are pending in `workers`. A count makes one a series. */
+/**
+ * For entries of `queue` that move or end if they are pending in `workers`. A count makes one a series.
+ *
+ * @param areDone they are acknowledged, which changes no record of a job without an `id`
+ */
 export function foreseePendingJobs(
   state: Keyspace,
   queue: string,
   named: () => Iterable<StreamId & { readonly count?: number }>,
+  areDone = false,
 ): void {
   const table = storedTableOf(state, queue)
   const stream = table && streamAt(state, queue)
@@ -104,7 +109,9 @@ export function foreseePendingJobs(
   const ahead = new RecordsAhead(table)
   const idAt = (entryId: StreamId): string => {
     const entry = pending.seek(entryId) ? stream.get(entryId) : null
-    return entry === null ? '' : scopedIdOf(entry)
+    return entry === null || (areDone && findValue(entry, JOB_FIELDS.id) < 0)
+      ? ''
+      : scopedIdOf(entry)
   }
   // A record that has moved since its batch is then read unforeseen, which must not meet a lost block.
   const mayGuess = state.shared.extents.damaged.size === 0 && table.index.lost.length === 0
