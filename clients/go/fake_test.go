@@ -64,7 +64,7 @@ func (f *fake) serve(_ any, call grpc.ServerStream) error {
 	switch method, _ := grpc.MethodFromServerStream(call); path.Base(method) {
 	case "Consume":
 		return f.consume(call)
-	case "Work", "Get", "Wait", "Remove", "Locate", "Redrive":
+	case "Work", "Get", "Wait", "Remove", "Locate", "Redrive", "ListTenants":
 		return f.jobs(call)
 	case "GetTopology":
 		if f.hangs.Swap(false) {

@@ -5,6 +5,7 @@ package slotcast
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"time"
 	"unicode/utf8"
@@ -14,6 +15,11 @@ import (
 
 // Older nodes would ignore a tenant, a filter or a limit for tenants.
 const tenantsVersion = 16
+
+// A call that returns an incomplete page of tenants has counted for 5 seconds.
+const countingCallsMax = 60
+
+var errStillCounting = errors.New("slotcast: the cluster is still counting the jobs of the tenants; ask again")
 
 const tenantField = "@tenant"
 
@@ -128,14 +134,18 @@ func (g *Group[T]) Tenants(ctx context.Context) iter.Seq2[TenantStatus, error] {
 	return func(yield func(TenantStatus, error) bool) {
 		request := &pb.JobServiceListTenantsRequest{Queue: g.queue.name, Group: g.name}
 		err := g.queue.needVersion(ctx, tenantsVersion, "listing tenants")
-		for err == nil {
+		for incomplete := 0; err == nil; {
 			var page pb.JobServiceListTenantsResponse
 			if err = g.queue.call(ctx, "ListTenants", request, &page); err != nil {
 				break
 			}
 			if page.Incomplete {
+				if incomplete++; incomplete >= countingCallsMax {
+					err = errStillCounting
+				}
 				continue // a shard is still counting, and each call takes it further
 			}
+			incomplete = 0
 			for _, each := range page.Tenants {
 				status := TenantStatus{
 					Name: each.Name, Waiting: int(each.Waiting), Running: int(each.Running), Dead: int(each.Dead),

@@ -4,12 +4,18 @@ package slotcast
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
+
+	"slotcast/internal/pb"
 )
 
 func firstError[T any](all iter.Seq2[T, error]) error {
@@ -115,4 +121,27 @@ func TestMiddlewareAndDeadLettersHaveTheTenant(t *testing.T) {
 	redriven, err := q.Redrive(ctx)
 	check(t, err)
 	equal(t, []any{redriven, next(t, handled).Tenant}, []any{1, "acme"})
+}
+
+func TestAPageOfTenantsIsAskedForUntilItIsCountedOrTooOften(t *testing.T) {
+	for completeAt, expected := range map[int32]error{countingCallsMax: nil, countingCallsMax + 1: errStillCounting} {
+		var calls atomic.Int32
+		f := newFake(t)
+		f.jobs = func(call grpc.ServerStream) error {
+			return call.SendMsg(&pb.JobServiceListTenantsResponse{Incomplete: calls.Add(1) < completeAt})
+		}
+		f.session = func(call grpc.ServerStream) error {
+			var frame pb.SessionRequest
+			for call.RecvMsg(&frame) == nil {
+				for _, each := range frame.Calls {
+					results := []*pb.CallResult{{Tag: each.Tag, Outcome: null.Outcome}}
+					call.SendMsg(&pb.SessionResponse{Results: results, ClusterVersion: tenantsVersion})
+				}
+			}
+			return nil
+		}
+		err := firstError(NewQueue[int](f.connect(t), "q", nil).Tenants(t.Context()))
+		equal(t, errors.Is(err, expected), true)
+		equal(t, calls.Load(), countingCallsMax)
+	}
 }

@@ -54,6 +54,20 @@ async def test_a_page_of_tenants_is_asked_for_until_it_is_complete() -> None:
             assert [each.dead async for each in client.queue("q").tenants()] == [2]
 
 
+async def test_a_page_of_tenants_that_stays_incomplete_ends_with_an_error() -> None:
+    pages = [JobServiceListTenantsResponse(incomplete=n < 99) for n in range(100)]
+
+    async def answer(request: bytes, context: Any) -> bytes:
+        return pages.pop(0).SerializeToString()
+
+    async with fake_node(ListTenants=grpc.unary_unary_rpc_method_handler(answer)) as node:
+        node.version = 16
+        async with aio.connect(node.address) as client:
+            with pytest.raises(slotcast.DeadlineError):
+                await anext(aiter(client.queue("q").tenants()), None)
+    assert len(pages) == 40
+
+
 async def test_no_call_overtakes_those_that_have_waited_for_the_version(addresses: str, name: str) -> None:
     async with aio.connect(addresses, lazy=True) as client:
         queue, calls = client.queue(name), list[asyncio.Future[str]]()

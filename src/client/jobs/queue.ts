@@ -10,7 +10,7 @@ import {
 } from '../../gen/slotcast/v1/job_service.ts'
 import { checkFlag, checkText, checkWhole, kindOf } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
-import { ReplyError, UsageError } from '../errors.ts'
+import { DeadlineError, ReplyError, UsageError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { Propagator } from '../propagator.ts'
@@ -83,6 +83,8 @@ const RUN_WAIT_MS = 30_000
 /** How much longer than its wait an `id` that `run` has made up is remembered. */
 const RUN_SPARE_MS = 60_000
 const PAGE_JOBS = 500
+/** A call that returns an incomplete page of tenants has counted for 5 seconds. */
+const COUNTING_CALLS_MAX = 60
 const NAMELESS =
   'Unlike in BullMQ, a job has no name: instead of add(name, data), write add({ name, ...data }), or use a queue for each name'
 
@@ -505,8 +507,11 @@ export class Queue<Data = unknown, Input = Data> {
     const request = { queue: this.name, group, pageSize: PAGE_JOBS, pageToken: '' }
     await this.#requireTenants('tenants', options)
     await this.#declare(options)
-    for (;;) {
+    for (let incomplete = 0; ; ) {
       const page = await this.#host.calls.repeating(service.listTenants, request, options)
+      incomplete = page.incomplete ? incomplete + 1 : 0
+      if (incomplete >= COUNTING_CALLS_MAX)
+        throw new DeadlineError('the cluster is still counting the jobs of the tenants; ask again')
       // A shard is still counting, and goes on with that at the next call.
       if (page.incomplete) continue
       yield* page.tenants.map(tenantStatusOf)

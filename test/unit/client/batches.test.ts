@@ -553,3 +553,16 @@ scenario(
   },
   { version: 16 },
 )
+
+scenario(
+  'a page of tenants that stays incomplete ends with an error',
+  async ({ client, played }) => {
+    let calls = 0
+    const next = () => JobServiceListTenantsResponse.fromPartial({ incomplete: ++calls < 100 })
+    const { listTenants } = JobServiceService
+    played.serve({ listTenants }, { listTenants: (_, answer) => answer(null, next()) })
+    await assert.rejects(Array.fromAsync(client.queue('q').tenants()), { name: 'DeadlineError' })
+    assert.equal(calls, 60)
+  },
+  { version: 16 },
+)

@@ -42,6 +42,8 @@ from ._worker import Worker
 _WAIT_SLICE = 2.0
 _CROWDED_WAIT_SLICE = 0.25
 _RUN_REMEMBERED_MS = 60_000
+# A call that returns an incomplete page of tenants has counted for 5 seconds.
+_COUNTING_CALLS_MAX = 60
 # From this cluster version on, requests may name a group or ask for the newest jobs first.
 _GROUPS_VERSION = 15
 
@@ -426,9 +428,13 @@ class Queue(Generic[Data]):
 
     async def _answers(self, method: str, request: Any, response: type[Message]) -> AsyncIterator[Any]:
         """Asks for one page after the other."""
+        incomplete = 0
         while True:
             page: Any = await self._ask(method, request, response)
-            if getattr(page, "incomplete", False):
+            incomplete = incomplete + 1 if getattr(page, "incomplete", False) else 0
+            if incomplete >= _COUNTING_CALLS_MAX:
+                raise DeadlineError("the cluster is still counting the jobs of the tenants; ask again")
+            if incomplete:
                 continue  # a shard is still counting, and goes on with that at the next call
             yield page
             if not page.next_page_token:

@@ -38,6 +38,8 @@ public final class JobGroup<T> {
   static final String WORKERS = "workers";
   private static final int PAGE_DEFAULT = 100;
   private static final int PAGE_MAX = 1000;
+  /** A call that returns an incomplete page of tenants has counted for 5 seconds. */
+  private static final int COUNTING_CALLS_MAX = 60;
 
   private final JobQueue<T> queue;
   private final String name;
@@ -92,10 +94,11 @@ public final class JobGroup<T> {
 
   /** A shard may still be counting, and each call takes it further. */
   private JobServiceListTenantsResponse counted(JobServiceListTenantsRequest.Builder request) {
-    while (true) {
+    for (int calls = 0; calls < COUNTING_CALLS_MAX; calls++) {
       var page = queue.call(JobServiceGrpc.getListTenantsMethod(), request.build(), Safety.REPEATABLE);
       if (!page.getIncomplete()) return page;
     }
+    throw new UnavailableException("the cluster is still counting the jobs of the tenants; ask again", null);
   }
 
   public long retryAll(JobState state, JobFilter filter) {

@@ -10,6 +10,7 @@ import io.grpc.stub.StreamObserver;
 import io.slotcast.FakeNode;
 import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
+import io.slotcast.UnavailableException;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
@@ -42,6 +43,7 @@ import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
 
 class JobQueueTest {
   private final List<JobServiceAddRequest> adds = new CopyOnWriteArrayList<>();
+  private final AtomicInteger counted = new AtomicInteger();
   private final FakeNode node = new FakeNode(new Service());
   private final Slotcast client = FakeNode.clientOf(node.address()).connectLazily();
   private final JobQueue<String> queue = client.queue("mail", String.class);
@@ -200,6 +202,14 @@ class JobQueueTest {
   }
 
   @Test
+  void aPageOfTenantsThatStaysIncompleteEndsWithAnError() {
+    queue.jobs.cluster.learnVersion(Jobs.TENANTS_VERSION);
+    counted.set(-100);
+    assertThrows(UnavailableException.class, () -> queue.tenants().toList());
+    assertEquals(-40, counted.get());
+  }
+
+  @Test
   void theNameOfATenantIsNoPartition() {
     assertEquals("", KnownJob.partitionOf("tenant:ann@2:5-0"));
     assertEquals("@3", KnownJob.partitionOf("tenant:ann@2:5-0@3"));
@@ -235,8 +245,6 @@ class JobQueueTest {
   }
 
   private final class Service implements JobServiceGrpc.AsyncService {
-    private final AtomicInteger counted = new AtomicInteger();
-
     @Override
     public void listTenants(
         JobServiceListTenantsRequest request, StreamObserver<JobServiceListTenantsResponse> caller) {
