@@ -157,6 +157,20 @@ for (const partitions of [undefined, 4]) {
     )
   })
 
+  test(`a group that a seek to the future creates skips the backlogs, ${form}`, () => {
+    const site = new Tenanted('seek of a new group', partitions)
+    site.flood('a', 20)
+    assert.equal(site.call('seek', { group: 'audit', time: 2 ** 45 }), null)
+    site.put([{ tenant: 'a', data: '"new"' }])
+    site.timed(5, () => 1)
+    site.pass(2_000)
+    const { jobs } = site.call('list', { listed: 'waiting', group: 'audit' })
+    assert.deepEqual(
+      jobs.map(({ data }) => String(data)),
+      ['"new"'],
+    )
+  })
+
   test(`workers cause no log entries while their tenants are paused or out of tokens, ${form}`, () => {
     const site = new Tenanted('idle', partitions, { tenants: { rate: [1, 60_000] } })
     site.limit('paused', { paused: true })

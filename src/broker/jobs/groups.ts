@@ -1,5 +1,6 @@
 // Redrives, moves and deletes a group in all streams of its queue.
 
+import { TENANTS_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply, text } from '../../machine/replies/reply.ts'
@@ -77,13 +78,16 @@ export function seek(
   const before = time === 0 ? '0' : `${time - 1}-${MAX_ID.seq}`
   // A position in the future would silently skip the jobs that are added until then.
   const after = time > commands.ports.clock.now() ? '$' : before
-  const each = (key: string, end: Done<unknown>): void =>
+  // Only a group that takes turns can skip the backlogs of tenants, so a new one is moved again once it does.
+  const maySkipBacklogs = time > 0 && commands.ports.directory.map().level >= TENANTS_LEVEL
+  const each = (key: string, end: Done<unknown>): void => {
+    const move = (): void => commands.persist(['XGROUP', 'SETID', key, group, after], end)
     commands.persist(['XGROUP', 'CREATE', key, group, after], reply => {
-      if (isError(reply) && reasonOf(reply) === 'BUSYGROUP')
-        commands.persist(['XGROUP', 'SETID', key, group, after], end)
+      if (isError(reply) && reasonOf(reply) === 'BUSYGROUP') move()
       else if (isError(reply)) end(isQueueMissing(reply) ? noQueue : reply)
-      else commands.persist(manageStep(key, group), end)
+      else commands.persist(manageStep(key, group), maySkipBacklogs ? onSuccess(end, move) : end)
     })
+  }
   inAll(
     layout,
     each,
