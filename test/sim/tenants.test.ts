@@ -98,6 +98,22 @@ test('refills and reads by turns have forecasts for all that is on disk', t => {
   story.expectAlive()
 })
 
+test('a schedule with SKIP has a forecast for the record of a job that has left its backlog', t => {
+  t.after(useSmallWindows({ jobs: 100 }))
+  const story = new Backlogs('skip')
+  story.flood('a', 101)
+  story.do(...`XADD ${Q} TENANTS EVERY tick 1000 SKIP * @tenant a data -1`.split(' '))
+  story.pass(1_500)
+  story.work(100)
+  story.pass(100)
+  for (let from = 0; from < 1_000; from += 200) story.flood('b', 200, from)
+  const before = story.unforeseen
+  story.pass(5_000)
+  assert.deepEqual(story.unforeseen, before)
+  assert.equal(mapOf(answerOf(story.do('XJOB', 'DESCRIBE', Q))).waiting, 1_002)
+  story.expectAlive()
+})
+
 for (const part of ['block', 'file'] as const)
   test(`other tenants go on when all replicas have lost a ${part} of one backlog`, t => {
     t.after(useSmallWindows({ jobs: 10 }))

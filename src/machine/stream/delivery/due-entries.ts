@@ -13,7 +13,7 @@ import { WORKERS } from '../jobs/format.ts'
 import { isReplaced } from '../jobs/transitions.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, formatId, type StreamId } from '../stream-id.ts'
-import { admit, waitsInBacklog } from '../tenants/arrivals.ts'
+import { admit, refilledAs, waitsInBacklog } from '../tenants/arrivals.ts'
 import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
 import { type End, type EndKind, UNPLANNED } from './deadlines.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
@@ -153,7 +153,7 @@ export function arriveNow(step: DeliveryStep, id: StreamId): boolean {
 function isWaiting(step: DeliveryStep, last: string): boolean {
   if (waitsInBacklog(step, last)) return true
   const { stream } = step
-  const id = parseId(Argv.of(last), 0)
+  const id = refilledAs(step, last) ?? parseId(Argv.of(last), 0)
   if (id === null || stream.length === 0) return false
   if (compareIds(id, stream.firstId()) < 0 || compareIds(id, stream.topId()) > 0) return false
   const group = stream.groups.get(WORKERS)

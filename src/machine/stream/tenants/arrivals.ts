@@ -8,10 +8,11 @@ import type { DeliveryStep } from '../delivery/step.ts'
 import { append } from '../delivery/target.ts'
 import { jobIdOf } from '../jobs/format.ts'
 import { locationOf, locationText } from '../jobs/location-text.ts'
+import { JobTable } from '../jobs/table/job-table.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { appendToBacklog, backlogIn, locationFor, noteEntered } from './backlogs.ts'
-import { BACKLOG_FIELDS, tenantOf } from './names.ts'
+import { anonymousId, BACKLOG_FIELDS, tenantOf } from './names.ts'
 import { tenantAt } from './tenant-name.ts'
 
 type Delay = {
@@ -53,4 +54,11 @@ export function waitsInBacklog({ state, key, at }: DeliveryStep, name: string): 
   const stored = at.level < TENANTS_LEVEL ? null : locationOf(name)
   const backlog = stored && backlogIn(state, key, tenantAt(stored.location) ?? '')
   return stored !== null && backlog !== null && compareIds(backlog.firstId(), stored.entryId) <= 0
+}
+
+/** The entry of the queue to which a refill has moved the one that `admit` has called `name`. It may read a record. */
+export function refilledAs({ state, key, at }: DeliveryStep, name: string): StreamId | null {
+  if (at.level < TENANTS_LEVEL || tenantAt(name) === null) return null
+  const record = JobTable.of(state, key)?.find(anonymousId(name), false, true)
+  return record?.location === 'queue' ? record.entryId : null
 }

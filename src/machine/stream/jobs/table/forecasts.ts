@@ -13,7 +13,8 @@ import { foreseeAlone } from '../../extents/removals.ts'
 import { StoredRun } from '../../extents/stored-run.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, type StreamId } from '../../stream-id.ts'
-import { scopedIdOf } from '../../tenants/names.ts'
+import { anonymousId, scopedIdOf } from '../../tenants/names.ts'
+import { tenantAt } from '../../tenants/tenant-name.ts'
 import { WORKERS } from '../format.ts'
 import type { Generation } from './generation.ts'
 import { JobTable } from './job-table.ts'
@@ -145,7 +146,11 @@ export function foreseeReturningJobs(
   for (const entryId of entryIds(stream)) {
     const entry = stream.get(entryId)
     const noted = entry && readNotes(entry)
-    if (noted?.notes.get('@key') === queue) ahead.add(scopedIdOf(noted.own))
+    if (noted?.notes.get('@key') !== queue) continue
+    ahead.add(scopedIdOf(noted.own))
+    // A schedule with SKIP follows its last job out of a backlog.
+    const last = noted.notes.get('@last') ?? ''
+    if (tenantAt(last) !== null) ahead.add(anonymousId(last))
   }
 }
 
