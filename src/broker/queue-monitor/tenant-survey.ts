@@ -8,7 +8,7 @@ import { nextTokenAt, tokensAt } from '../../machine/stream/delivery/delivery-ra
 import type { Group } from '../../machine/stream/groups/group.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { compareIds } from '../../machine/stream/stream-id.ts'
-import { backlogIn } from '../../machine/stream/tenants/backlogs.ts'
+import { backlogIn, unskippedIn } from '../../machine/stream/tenants/backlogs.ts'
 import { NO_LIMITS, type TenantLimits } from '../../machine/stream/tenants/limits.ts'
 import { backlogIdOf } from '../../machine/stream/tenants/names.ts'
 import type { QueueTenants } from '../../machine/stream/tenants/queue-tenants.ts'
@@ -90,8 +90,8 @@ export function* surveyTenants(
 
   const note = (name: string, tenant: Tenant | undefined): void => {
     const backlog = backlogIn(keyspace, key, name)
-    const [stored, next] = [backlog?.length ?? 0, unread?.get(name) ?? 0]
-    const storedAt = Number(backlog?.firstId().ms ?? NEVER)
+    const [stored, next] = [unskippedIn(backlog, group), unread?.get(name) ?? 0]
+    const storedAt = stored === 0 ? NEVER : Number(backlog?.firstId().ms)
     // A group that takes no turns ignores the limits.
     const limits = (turns && (tenant?.limits ?? tenants?.limitsOf(name))) ?? NO_LIMITS
     const { pausedUntil } = limits

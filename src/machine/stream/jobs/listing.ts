@@ -296,7 +296,7 @@ export function countsOf(queue: JobQueue, lag?: number): Record<Listed, number> 
   const stream = queue.streamAt('queue')
   const later = queue.streamAt('later')
   const recurring = later?.delivery?.ends.recurringCount ?? 0
-  const backlogs = backlogCountOf(state, key)
+  const backlogs = backlogCountOf(state, key, group)
   const counts = {
     delayed: Math.max(0, (later?.length ?? 0) - recurring),
     waiting: (stream?.length ?? 0) + backlogs,

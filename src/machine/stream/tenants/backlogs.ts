@@ -11,10 +11,11 @@ import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import { append, idsExhausted, targetOf } from '../delivery/target.ts'
+import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
 import type { JobLocation } from '../jobs/job-record.ts'
 import type { Stream } from '../stream.ts'
-import { idAt, laterId, type StreamId } from '../stream-id.ts'
+import { compareIds, idAt, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { turnOn } from './configuring.ts'
 import { BACKLOG_FIELDS, backlogKeyOf } from './names.ts'
 import { backlogLocationOf, tenantFault } from './tenant-name.ts'
@@ -59,12 +60,20 @@ export function backlogIn(state: Keyspace, queue: string, tenant: string): Strea
   return value?.type === 'stream' && value.length > 0 ? value : null
 }
 
-/** The jobs in all backlogs of `queue`. */
-export function backlogCountOf(state: Keyspace, queue: string): number {
+/** The jobs of `backlog` that no seek of `group` has skipped. The count is too high while it waits for a block. */
+export function unskippedIn(backlog: Stream | null, group: Group | null): number {
+  const skipsTo = group?.turns?.skipsTo ?? MIN_ID
+  if (backlog === null || compareIds(skipsTo, backlog.lastId) >= 0) return 0
+  if (compareIds(skipsTo, backlog.firstId()) < 0) return backlog.length
+  return backlog.orElse(() => backlog.countAfter(skipsTo), backlog.length)
+}
+
+/** The jobs in all backlogs of `queue`. @param group only those that it will get */
+export function backlogCountOf(state: Keyspace, queue: string, group: Group | null = null): number {
   if (state.shared.applies && state.shared.level < TENANTS_LEVEL) return 0
   let count = 0
   for (const tenant of state.table.backlogs.of(queue).keys())
-    count += backlogIn(state, queue, tenant)?.length ?? 0
+    count += unskippedIn(backlogIn(state, queue, tenant), group)
   return count
 }
 

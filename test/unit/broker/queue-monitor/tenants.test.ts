@@ -119,6 +119,14 @@ test('the age of a job counts from its add, also after it has left its backlog',
   assert.deepEqual(rig.figures('group_oldest_seconds').map(Math.floor), [22])
 })
 
+test('the jobs of a backlog that a seek has skipped are no lag', () => {
+  const rig = new TenantsRig()
+  rig.add('big', 50)
+  rig.run('XGROUP SETID mail workers $')
+  rig.add('big', 1)
+  assert.deepEqual(rig.figures('group_lag'), [1])
+})
+
 test('a change of a backlog alone reaches the lag', () => {
   const rig = new TenantsRig()
   const lag = (): number | undefined => rig.groups('mail')[0]?.lag

@@ -142,3 +142,40 @@ test('backlogs feed a queue that was deleted and exists again, also after a seek
   q.pass(1_000)
   assert.equal(q.drain().length, FLOOD - windowLimits.jobs + 1)
 })
+
+test('the jobs of a backlog that a seek has skipped do not count as waiting', () => {
+  const q = new TenantQueue().define()
+  q.flood('big', FLOOD)
+  q.must('XGROUP SETID q workers $')
+  assert.equal(q.counts.waiting, 0)
+  q.add('big')
+  assert.equal(q.counts.waiting, 1)
+})
+
+test('a schedule with SKIP waits for its job also after that has left the backlog', () => {
+  const q = new TenantQueue().define()
+  q.flood('big', windowLimits.jobs + 1)
+  q.must('XADD q TENANTS EVERY tick 1000 SKIP * @tenant big data tick')
+  q.pass(1_000)
+  q.ack(q.take(windowLimits.jobs))
+  q.pass(3_000)
+  assert.deepEqual(q.backlogs, [])
+  const drained = (): string[] => q.drain().map(job => job.field('data'))
+  assert.deepEqual(drained(), [`${windowLimits.jobs}`, 'tick'])
+  q.pass(1_000)
+  assert.deepEqual(drained(), ['tick'])
+})
+
+test('each job without an id is removed by the entry of its add, before or after its refill', () => {
+  const q = new TenantQueue().define({ groups: ['audit'] })
+  const entries = q.flood('big', FLOOD)
+  const removeEach = (rest: number): void => {
+    for (const entry of entries.filter((_, i) => i % 2 === rest))
+      assert.equal(q.must(`XJOB REMOVE q ENTRY ${entry}`), 1, entry)
+  }
+  removeEach(0)
+  assert.equal(q.drain('audit').length, FLOOD / 2)
+  assert.deepEqual(q.backlogs, [])
+  removeEach(1)
+  assert.deepEqual([q.counts.waiting, q.drain()], [0, []])
+})
