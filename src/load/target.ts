@@ -13,8 +13,8 @@ import type { Pairs, Value } from '../client/session/value.ts'
 import type { Position } from '../machine/load/frames.ts'
 import type { RefPolicy } from '../machine/stream/groups/references.ts'
 import type { JoinFacts } from '../machine/stream/join-plan.ts'
-import type { IdRange } from '../machine/stream/lineage.ts'
 import { half, type StreamId } from '../machine/stream/stream-id.ts'
+import type { Gap } from '../machine/stream/tenants/backlog-ledger.ts'
 import { attempts, retryClock } from '../system/retry.ts'
 
 /** The load has failed, or the target does not answer. */
@@ -224,12 +224,14 @@ export async function backlogGaps(
   status: TargetStatus,
   database: Database,
   key: string,
-): Promise<IdRange[] | null> {
+): Promise<Gap[] | null> {
   const gaps = (await askAbout('GAPS', target, status, database, key)) as readonly Value[] | null
   return (
-    gaps
-      ?.map(fieldsOf)
-      .map(({ value }) => ({ after: idOf(value('after')), last: idOf(value('last')) })) ?? null
+    gaps?.map(fieldsOf).map(({ value, number }) => ({
+      after: idOf(value('after')),
+      last: idOf(value('last')),
+      isTrim: number('trim') === 1,
+    })) ?? null
   )
 }
 
@@ -247,6 +249,8 @@ export async function streamFacts(
     length: number('length'),
     bytes: number('bytes'),
     groupCount: number('groups'),
+    // Earlier builds have no tenants, and do not tell.
+    configuredCount: number('configured_tenants') || 0,
     isBlank: number('blank') === 1,
     isWhole: number('whole') === 1,
     isTimed: number('timed') === 1,

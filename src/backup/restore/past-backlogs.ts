@@ -6,7 +6,7 @@ import { backlogGaps, streamFacts } from '../../load/target.ts'
 import { planBacklogJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds } from '../../machine/stream/stream-id.ts'
-import { gapFor, jobsIn } from '../../machine/stream/tenants/joining.ts'
+import { gapsFor, jobsIn } from '../../machine/stream/tenants/joining.ts'
 import { backlogKeyOf, backlogNameOf } from '../../machine/stream/tenants/names.ts'
 import { inOrder } from '../store/in-order.ts'
 import type { PastKey } from './past-keys.ts'
@@ -62,10 +62,14 @@ export async function judgeBacklog(
       return { fate: hasAll || old.length === 0 ? 'kept' : fate, name }
     }
     const gaps = await backlogGaps(executor, target, database, name)
-    const gap = gapFor(gaps ?? [], old)
+    const open = gapsFor(gaps ?? [], old, conflict === 'merge')
+    const gap = open.at(-1)
     if (gap === undefined) return gaps === null ? null : { fate: 'kept', name }
     const plan = live && planBacklogJoin(live, jobsIn(old, gap))
-    return plan !== null && 'why' in plan ? omitted(plan.why) : { fate, name }
+    if (plan !== null && 'why' in plan) return omitted(plan.why)
+    if (!open.some(({ isTrim }) => isTrim)) return { fate, name }
+    const entries = open.reduce((sum, each) => sum + jobsIn(old, each).length, 0)
+    return { fate: 'merged', name, entries, isTrimmed: true }
   }
   if (queue?.omission !== undefined) return { fate: 'omitted', omission: queue.omission }
   const follows = queue !== undefined && queue.fate !== 'kept' && queue.isTrimmed !== true

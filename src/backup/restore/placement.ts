@@ -48,7 +48,8 @@ export function ifExistsOf(
   // A queue that was not there to be replaced may have new jobs by now.
   const mayBeQueue = queue !== null || (hasJoins && record.value instanceof Stream)
   if (conflict === 'replace' && mayBeQueue && fate !== 'replaced') return 'join'
-  if (conflict === 'replace' || (conflict === 'merge' && parent === null)) return conflict
+  const mayBeTrimmed = parent === null || backlog !== undefined
+  if (conflict === 'replace' || (conflict === 'merge' && mayBeTrimmed)) return conflict
   // The copy of a queue may have drained its backlog since an earlier restore.
   const feedsQueue = backlog !== undefined && backlogNameOf(name) !== null
   return hasJoins && (fate !== 'renamed' || feedsQueue) ? 'join' : 'keep'

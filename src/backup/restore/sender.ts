@@ -15,7 +15,7 @@ import { forgetRepeats } from '../../machine/stream/delivery/seeking.ts'
 import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, storedSettingsIn, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { Stream } from '../../machine/stream/stream.ts'
-import { gapFor } from '../../machine/stream/tenants/joining.ts'
+import { gapsFor } from '../../machine/stream/tenants/joining.ts'
 import {
   addOmission,
   bytesIn,
@@ -309,7 +309,8 @@ export class Sender {
       return true
     if (mayHaveSentQueue) await this.#load.flush()
     const gaps = await backlogGaps(await target.database(database), target, database, name)
-    return gaps === null || gapFor(gaps, record.value as Stream) !== undefined
+    const undoesTrim = this.#terms.conflict === 'merge'
+    return gaps === null || gapsFor(gaps, record.value as Stream, undoesTrim).length > 0
   }
 
   #ifExists(key: Placed): IfExists {

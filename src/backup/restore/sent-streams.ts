@@ -24,6 +24,7 @@ export type SentStream = {
   readonly bytes: number
   /** Only for a backlog: its first and its last job. */
   readonly ends: readonly [StreamId, StreamId] | null
+  readonly undoesTrim: boolean
 }
 
 export class SentStreams {
@@ -49,6 +50,7 @@ export class SentStreams {
       to,
       origin,
       ends,
+      undoesTrim: key.isTrimmed === true,
       bytes: value.length && value.bytes,
     })
   }
@@ -66,13 +68,23 @@ export class SentStreams {
   }
 
   /** A stream that was joined has the origin of its old copy. */
-  async #hasArrived({ database, name, to, origin, ends }: SentStream): Promise<boolean> {
+  async #hasArrived({
+    database,
+    name,
+    to,
+    origin,
+    ends,
+    undoesTrim,
+  }: SentStream): Promise<boolean> {
     const target = this.#target
     // A backlog may be drained by now, so its queue tells.
     if (ends !== null) {
       const gaps = await backlogGaps(await target.database(database), target, database, name)
       return !gaps?.some(
-        ({ after, last }) => compareIds(after, ends[1]) < 0 && compareIds(ends[0], last) <= 0,
+        ({ after, last, isTrim }) =>
+          (undoesTrim || !isTrim) &&
+          compareIds(after, ends[1]) < 0 &&
+          compareIds(ends[0], last) <= 0,
       )
     }
     // Earlier levels take the delayed jobs of a plain queue also if its name has partitions.

@@ -197,6 +197,7 @@ function streamOf({ keyspace }: MachinePort, database: number, key: string): Rep
     length: facts.length,
     bytes: facts.bytes,
     groups: facts.groupCount,
+    configured_tenants: facts.configuredCount,
     blank: Number(facts.isBlank),
     whole: Number(facts.isWhole),
     timed: Number(facts.isTimed),
@@ -217,7 +218,9 @@ function gapsOf({ keyspace }: MachinePort, database: number, key: string): Reply
   const gaps = state === undefined ? null : gapsAt(state, key)
   if (gaps === null) return NULL
   return array(
-    gaps.map(({ after, last }) => record({ after: formatId(after), last: formatId(last) })),
+    gaps.map(({ after, last, isTrim }) =>
+      record({ after: formatId(after), last: formatId(last), trim: Number(isTrim) }),
+    ),
   )
 }
 

@@ -4,15 +4,18 @@ import type { ApplyContext } from '../command.ts'
 import { EVENT } from '../keys/key-events.ts'
 import type { Keyspace } from '../keys/keyspace.ts'
 import type { Value } from '../keys/value.ts'
-import { stepOn } from '../stream/delivery/step.ts'
+import { type DeliveryStep, stepOn } from '../stream/delivery/step.ts'
 import { Join } from '../stream/join.ts'
-import { isBlank, joinFactsOf, planBacklogJoin } from '../stream/join-plan.ts'
-import type { IdRange } from '../stream/lineage.ts'
+import { isBlank, type JoinPlan } from '../stream/join-plan.ts'
 import { Stream } from '../stream/stream.ts'
-import { laterId } from '../stream/stream-id.ts'
-import { backlogsOf, expectBacklogs, gapFor, jobsIn } from '../stream/tenants/joining.ts'
-import { backlogNameOf } from '../stream/tenants/names.ts'
+import { compareIds, earlierId, laterId, MIN_ID, type StreamId } from '../stream/stream-id.ts'
+import type { Gap } from '../stream/tenants/backlog-ledger.ts'
+import { awaitsLoad } from '../stream/tenants/backlogs.ts'
+import { tenantsOf } from '../stream/tenants/configuring.ts'
+import { backlogsOf, expectBacklogs, gapsFor, jobsIn } from '../stream/tenants/joining.ts'
+import { backlogIdOf, backlogNameOf } from '../stream/tenants/names.ts'
 import type { OpenKey } from './open-key.ts'
+import { putInFront, startedTo, takeBack } from './taking-back.ts'
 
 /** To be called when `value` has appeared under `key`. A queue that is replaced loses its backlogs too. */
 export function placeQueue(state: Keyspace, key: string, value: Value, replaces: boolean): void {
@@ -24,7 +27,7 @@ export function placeQueue(state: Keyspace, key: string, value: Value, replaces:
 }
 
 /** The IDs of the jobs that the backlog at `key` has lost; null: it is none, or it has no queue that could tell. */
-export function gapsAt(state: Keyspace, key: string): readonly IdRange[] | null {
+export function gapsAt(state: Keyspace, key: string): readonly Gap[] | null {
   const name = backlogNameOf(key)
   const queue = name && state.inspect(name.queue)
   if (name === null || !(queue instanceof Stream) || isBlank(queue)) return null
@@ -48,26 +51,55 @@ export function loadBacklog(
   if (live !== null && !(live instanceof Stream)) return null
   const tenants = queue.queue?.tenants
   const joins = ifExists === 'join' || ifExists === 'merge'
+  const undoesTrim = ifExists === 'merge'
   // An import has no accounts, and a restore into an empty cluster has no live backlog.
-  if (!tenants || gapFor(gaps, old) === undefined) return joins ? false : null
+  if (!tenants || gapsFor(gaps, old, undoesTrim).length === 0) return joins ? false : null
   if (!joins && live !== null) return null
   const { ledger, lastBacklogId } = tenants
-  ledger.notice(name.tenant, live, lastBacklogId)
+  const { tenant } = name
+  const step = stepOn(state, name.queue, queue, at)
+  const isAwaited = awaitsLoad(state, queue, tenant)
+  ledger.notice(tenant, live, lastBacklogId)
   state.noteChange(name.queue)
-  const gap = gapFor(ledger.gapsOf(name.tenant, true, lastBacklogId), old)
-  if (gap === undefined) return false
-  const lost = joins ? jobsIn(old, gap) : old
-  if (live === null) state.place(key, lost, expiry)
-  else {
-    const plan = planBacklogJoin(joinFactsOf(live), lost)
-    if ('why' in plan) return false
-    new Join(stepOn(state, key, live, at), lost, plan).run()
+  const open = gapsFor(ledger.gapsOf(tenant, true, lastBacklogId), old, undoesTrim)
+  let hasGot = false
+  // Each goes in front, so the latest comes first.
+  for (const gap of joins ? open.toReversed() : open.slice(0, 1)) {
+    // If this load has brought the queue, the newer jobs have made way already.
+    if (joins && (gap.isTrim || !isAwaited)) makeWayFor(step, tenant, gap)
+    if (!putInFront(step, tenant, joins ? jobsIn(old, gap) : old, expiry)) continue
+    ledger.close(tenant, gap)
+    hasGot = true
   }
-  const backlog = live ?? lost
-  ledger.close(name.tenant, gap)
-  ledger.noteFront(name.tenant, backlog)
-  tenants.lastBacklogId = laterId(lastBacklogId, backlog.lastId)
-  state.alarms.advance(key, at.now)
-  state.notify(EVENT.GENERIC, 'restore', key)
-  return true
+  if (hasGot) state.notify(EVENT.GENERIC, 'restore', key)
+  return hasGot
+}
+
+/** A job that was in no backlog is newer if its time is later, since backlogs never give an earlier time (`appendToBacklog`). */
+function makeWayFor(queue: DeliveryStep, tenant: string, { last }: Gap): void {
+  takeBack(queue, {
+    after: startedTo(queue.stream),
+    lostTo: new Map([[tenant, last]]),
+    includes: entry => {
+      const from = backlogIdOf(entry)
+      return from === null ? entry.id.ms > last.ms : compareIds(from, last) > 0
+    },
+  })
+}
+
+/** Joins any stream. In a queue that was made anew, the live jobs then wait behind the backlogs of the old one. */
+export function joinQueue(live: DeliveryStep, old: Stream, plan: JoinPlan): void {
+  const { stream } = live
+  const former = plan.isAnew ? old.queue?.tenants : null
+  const [after, { lastId }] = [former ? laterId(plan.edge, startedTo(stream)) : MIN_ID, stream]
+  new Join(live, old, plan).run()
+  if (!former) return
+  const { ledger } = tenantsOf(stream)
+  const lostTo = new Map<string, StreamId>()
+  for (const [tenant, { movedTo }] of former.ledger.accounts)
+    for (const { last, isTrim } of ledger.gapsOf(tenant, true, MIN_ID))
+      if (movedTo !== null && !isTrim && compareIds(movedTo, last) < 0)
+        lostTo.set(tenant, earlierId(last, former.lastBacklogId))
+  // The join may have appended old entries.
+  takeBack(live, { after, lostTo, includes: ({ id }) => compareIds(id, lastId) <= 0 })
 }

@@ -35,11 +35,11 @@ import { expiryInLoad } from '../stream/jobs/record-expiry.ts'
 import { finishLoaded } from '../stream/jobs/table/indexing.ts'
 import { JobTable } from '../stream/jobs/table/job-table.ts'
 import { joinTable } from '../stream/jobs/table/joining.ts'
-import { groupsFit, Join } from '../stream/join.ts'
+import { groupsFit } from '../stream/join.ts'
 import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
-import { loadBacklog, placeQueue } from './backlogs.ts'
+import { joinQueue, loadBacklog, placeQueue } from './backlogs.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
 import { OpenKey } from './open-key.ts'
 import { loadQueueKey } from './queue-names.ts'
@@ -227,7 +227,7 @@ export class Put {
     if (plan === null)
       return ifExists === 'merge' && mergeRefusal(live, old, at.now) === null && merge(step, old)
     if ('why' in plan) return false
-    new Join(step, old, plan).run()
+    joinQueue(step, old, plan)
     if (takesBlank && keyspace.expiry(key) === 0) keyspace.setExpiry(key, expiry)
     return true
   }

@@ -27,6 +27,8 @@ export type JoinFacts = Omit<Lineage, 'skips'> &
     readonly isWhole: boolean
     readonly firstId: StreamId
     readonly groupCount: number
+    /** The tenants with settings of their own. */
+    readonly configuredCount: number
     readonly retention: Retention
   }
 
@@ -53,6 +55,7 @@ export function joinFactsOf(stream: Stream): JoinFacts {
     isWhole: stream.entriesAdded === length,
     firstId: stream.firstId(),
     groupCount: stream.groups.size,
+    configuredCount: stream.queue?.tenants?.own.size ?? 0,
     retention: stream.delivery?.retention ?? NO_RETENTION,
   }
 }
@@ -98,7 +101,10 @@ export function planBacklogJoin(live: JoinFacts, lost: Stream): JoinPlan | Merge
 function edgeOfLoss(live: JoinFacts, old: Stream): StreamId | null {
   if (live.isBlank) return old.lastId
   // It may be the live stream before its first entry.
-  if (old.entriesAdded === 0) return old.groups.size > live.groupCount ? MIN_ID : null
+  if (old.entriesAdded === 0) {
+    const { groupCount, configuredCount } = joinFactsOf(old)
+    return groupCount > live.groupCount || configuredCount > live.configuredCount ? MIN_ID : null
+  }
   if (!equalIds(live.origin, MIN_ID))
     return compareIds(old.lineage.origin, live.origin) < 0 ? previousId(live.origin) : null
   return live.isWhole && compareIds(old.lastId, live.firstId) < 0 ? old.lastId : null

@@ -110,6 +110,19 @@ export const TENANTS: Cases = {
     }
   },
 
+  async 'a merge undoes the trim of a backlog, alone or with its queue'(rig) {
+    for (const withQueue of [false, true]) {
+      await rig.empty()
+      await flood(rig, 'q', BIG)
+      await rig.backUp()
+      await rig.mistake(`XTRIM ${BACKLOG} MAXLEN 0`)
+      if (withQueue) await rig.lines('XTRIM q MAXLEN 0')
+      await flood(rig, 'q', ['big-new'])
+      await undo(rig, '--key', 'q', '--command', 'XTRIM', '--limit', String(1 + Number(withQueue)))
+      assert.deepEqual((await work(rig, 'q')).sort(), [...BIG, 'big-new'].sort())
+    }
+  },
+
   async 'backlogs follow their queue into a copy, and are replaced with it'(_, rig) {
     await flood(rig, 'q', BIG)
     await rig.backUp()

@@ -1,6 +1,6 @@
 // XTRIM: removes the oldest entries.
 
-import { JOIN_LEVEL } from '../../../base/level.ts'
+import { JOIN_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { command } from '../../commands/command-info.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import { fail, integer, syntaxError, ZERO } from '../../replies/reply.ts'
@@ -10,6 +10,7 @@ import { storedAt } from '../extents/forecasts.ts'
 import { edgeOf } from '../merge.ts'
 import { Stream } from '../stream.ts'
 import { MIN_ID } from '../stream-id.ts'
+import { trimNoting } from '../tenants/joining.ts'
 import { Trim } from './trim-options.ts'
 
 const trimRequired = fail('ERR syntax error, XTRIM must be called with a trimming strategy')
@@ -33,7 +34,9 @@ export const xtrim = command('xtrim', {
   apply(state, args, at) {
     const stream = state.stream(args.key)
     if (!(stream instanceof Stream)) return stream ?? ZERO
-    const removed = args.trim.apply(stream, state.shared.blockEntries)
+    const trim = (): number => args.trim.apply(stream, state.shared.blockEntries)
+    const removed =
+      at.level < TENANTS_LEVEL ? trim() : trimNoting({ state, key: args.key, stream }, trim)
     if (removed > 0) {
       if (
         at.level >= JOIN_LEVEL &&

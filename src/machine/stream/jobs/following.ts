@@ -37,11 +37,15 @@ export function followBacklog(
   start: JobLocation,
 ): string | ErrorReply | null {
   const isBacklog = tenantAt(start.location) !== null
-  const table = isBacklog || start.location === 'later' ? JobTable.of(state, key) : null
+  const queue = inspectStreamAt(state, key, 'queue')
+  // A restore may have moved the job from the queue's stream into its backlog.
+  const mayHaveReturned = start.location === 'queue' && queue?.queue?.tenants?.isOn === true
+  const mayBeThere = isBacklog || mayHaveReturned || start.location === 'later'
+  const table = mayBeThere ? JobTable.of(state, key) : null
   const id = anonymousId(locationText(start))
   if (table === null || inspectStreamAt(state, key, start.location)?.has(start.entryId)) return null
   if (table.find(id) !== null) return id
-  const queue = inspectStreamAt(state, key, 'queue')
+  if (mayHaveReturned) return null
   const hasArrived = !isBacklog && Boolean(queue?.trail?.after('later', start.entryId))
   return !hasArrived && queue?.queue?.tenants?.hasMovedIds ? lostTrack : null
 }

@@ -7,6 +7,7 @@
 //   delayed   arrival             waiting              in the queue
 //   delayed   backlog             waiting              in its tenant's backlog
 //   waiting   refill              waiting              in the queue
+//   waiting   return              waiting              in its tenant's backlog, behind the jobs of a restore
 //   waiting   (delivery)          running
 //   running   progress, renewal   running
 //   pending   pause               waiting or delayed
@@ -115,8 +116,8 @@ type Add = {
 /** What happens to an entry of a stream. It is all that `delivery/` tells of jobs. */
 type EntryEvent =
   | (Moved & { readonly kind: 'arrival'; readonly recurs: boolean })
-  /** For `backlog`, `entryId` is in the backlog. For `refill`, `from` is. */
-  | (Moved & { readonly kind: 'backlog' | 'refill'; readonly tenant: string })
+  /** For `backlog` and `return`, `entryId` is in the backlog. For `refill`, `from` is. */
+  | (Moved & { readonly kind: 'backlog' | 'refill' | 'return'; readonly tenant: string })
   | (Pending & { readonly kind: 'progress'; readonly progress: string })
   | Renewal
   | (Pending & { readonly kind: 'pause'; readonly until: Ms })
@@ -167,6 +168,9 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
       break
     case 'refill':
       passBacklog(step, event, backlogLocationOf(event.tenant), 'queue')
+      break
+    case 'return':
+      passBacklog(step, event, 'queue', backlogLocationOf(event.tenant))
       break
     case 'progress':
       storeProgress(step, event, event.progress, step.at.now)

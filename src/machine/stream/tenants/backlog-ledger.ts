@@ -3,6 +3,8 @@
 // A backlog cannot tell, because refills trim and delete it. So its queue keeps an account of it. In snapshots:
 //
 //   account := name, u8 flags, [ID moved to], [ID adopted after], count, ( ID before, last ID ) x count
+//
+// The flags tell which of the two IDs follow, and which gaps are trims.
 
 import type { Reader, Writer } from '../../../base/bytes.ts'
 import { readId, writeId } from '../../encoding/tagged-parts.ts'
@@ -10,6 +12,7 @@ import type { IdRange } from '../lineage.ts'
 import {
   compareIds,
   earlierId,
+  equalIds,
   type Half,
   MIN_ID,
   previousId,
@@ -19,7 +22,10 @@ import { tenantFault } from './tenant-name.ts'
 
 /** A tenant keeps its latest gaps. That decides the state, so it changes only with a level. */
 const GAPS_MAX = 4
-const [HAS_BACKLOG, HAS_ADOPTED] = [1, 2]
+const [HAS_BACKLOG, HAS_ADOPTED, FIRST_IS_TRIM] = [1, 2, 4]
+
+/** The IDs of jobs that a backlog has lost. Only `merge` brings back those that XTRIM has removed. */
+export type Gap = IdRange & { readonly isTrim: boolean }
 
 /** It never changes, so cuts and copies share it. */
 export type Account = {
@@ -27,8 +33,7 @@ export type Account = {
   readonly movedTo: StreamId | null
   /** The queue has got the jobs after this ID from a backlog that an earlier queue had left. */
   readonly adoptedAfter: StreamId | null
-  /** The IDs of jobs that were lost with a backlog. */
-  readonly gaps: readonly IdRange[]
+  readonly gaps: readonly Gap[]
 }
 
 type Backlog = {
@@ -41,13 +46,20 @@ type Backlog = {
 const NO_ACCOUNT: Account = { movedTo: null, adoptedAfter: null, gaps: [] }
 
 /** The highest ID in front of the entries of `backlog`. */
-function idBefore(backlog: Backlog): StreamId {
+export function idBefore(backlog: Backlog): StreamId {
   return backlog.length === 0 ? backlog.lastId : (previousId(backlog.firstId()) ?? MIN_ID)
 }
 
-function gapsWith({ movedTo, gaps }: Account, last: StreamId): readonly IdRange[] {
+/** Trims may be routine, so they are forgotten first. */
+function latest(gaps: readonly Gap[]): readonly Gap[] {
+  if (gaps.length <= GAPS_MAX) return gaps
+  const trim = gaps.findIndex(({ isTrim }) => isTrim)
+  return latest(gaps.toSpliced(Math.max(0, trim), 1))
+}
+
+function gapsWith({ movedTo, gaps }: Account, last: StreamId): readonly Gap[] {
   if (movedTo === null || compareIds(movedTo, last) >= 0) return gaps
-  return [...gaps, { after: movedTo, last }].slice(-GAPS_MAX)
+  return latest([...gaps, { after: movedTo, last, isTrim: false }])
 }
 
 export class BacklogLedger {
@@ -68,11 +80,11 @@ export class BacklogLedger {
 
   /** Whether older jobs of `tenant` are on their way, so that newer ones must wait. @param load the open one, or 0 */
   awaits(tenant: string, load: number): boolean {
-    return load !== 0 && load === this.load && this.#of(tenant).gaps.length > 0
+    return load !== 0 && load === this.load && this.#of(tenant).gaps.some(({ isTrim }) => !isTrim)
   }
 
   /** @param lastId no backlog has had a higher ID */
-  gapsOf(tenant: string, hasBacklog: boolean, lastId: StreamId): readonly IdRange[] {
+  gapsOf(tenant: string, hasBacklog: boolean, lastId: StreamId): readonly Gap[] {
     return hasBacklog ? this.#of(tenant).gaps : gapsWith(this.#of(tenant), lastId)
   }
 
@@ -92,6 +104,16 @@ export class BacklogLedger {
     this.#change(tenant, { movedTo: backlog.length === 0 ? null : idBefore(backlog) })
   }
 
+  /** XTRIM has removed the jobs after `after` from the front of `backlog`. */
+  noteTrim(tenant: string, after: StreamId, backlog: Backlog): void {
+    const gaps = [...this.#of(tenant).gaps]
+    const previous = gaps.at(-1)
+    const first = previous?.isTrim && equalIds(previous.last, after) ? gaps.pop() : undefined
+    gaps.push({ after: first?.after ?? after, last: idBefore(backlog), isTrim: true })
+    this.#change(tenant, { gaps: latest(gaps) })
+    this.noteFront(tenant, backlog)
+  }
+
   /** A load has brought the jobs of `gap`. */
   close(tenant: string, gap: IdRange): void {
     this.#change(tenant, { gaps: this.#of(tenant).gaps.filter(each => each !== gap) })
@@ -104,7 +126,7 @@ export class BacklogLedger {
       const former = gapsWith(account, earlierId(lastId, adoptedAfter ?? lastId))
       this.#change(tenant, {
         adoptedAfter: account.adoptedAfter,
-        gaps: [...former, ...gaps].slice(-GAPS_MAX),
+        gaps: latest([...former, ...gaps]),
       })
     }
   }
@@ -116,7 +138,8 @@ export class BacklogLedger {
   static write(writer: Writer, [name, account]: readonly [string, Account]): void {
     const { movedTo, adoptedAfter, gaps } = account
     writer.latin1(name)
-    writer.u8((movedTo ? HAS_BACKLOG : 0) | (adoptedAfter ? HAS_ADOPTED : 0))
+    const trims = gaps.reduce((sum, { isTrim }, i) => sum + (isTrim ? FIRST_IS_TRIM << i : 0), 0)
+    writer.u8(trims | (movedTo ? HAS_BACKLOG : 0) | (adoptedAfter ? HAS_ADOPTED : 0))
     for (const id of [movedTo, adoptedAfter]) if (id !== null) writeId(writer, id)
     writer.varint(gaps.length)
     for (const { after, last } of gaps) for (const id of [after, last]) writeId(writer, id)
@@ -130,7 +153,11 @@ export class BacklogLedger {
     const length = reader.count()
     if (length > GAPS_MAX || name === '' || tenantFault(name) !== null)
       return 'the account of a backlog has a name and few gaps'
-    const gaps = Array.from({ length }, () => ({ after: readId(reader), last: readId(reader) }))
+    const gaps = Array.from({ length }, (_, i) => ({
+      after: readId(reader),
+      last: readId(reader),
+      isTrim: (flags & (FIRST_IS_TRIM << i)) !== 0,
+    }))
     this.#change(name, { movedTo, adoptedAfter, gaps })
     return null
   }

@@ -14,7 +14,7 @@ import { append, idsExhausted, targetOf } from '../delivery/target.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
 import type { JobLocation } from '../jobs/job-record.ts'
 import type { Stream } from '../stream.ts'
-import { idAt, laterId, type StreamId } from '../stream-id.ts'
+import { idAt, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { turnOn } from './configuring.ts'
 import { BACKLOG_FIELDS, backlogKeyOf } from './names.ts'
 import { backlogLocationOf, tenantFault } from './tenant-name.ts'
@@ -99,11 +99,14 @@ export function appendToBacklog(
   fields: EntryFields,
 ): StreamId | ErrorReply {
   const tenants = turnOn(queue.stream)
-  if (idAt(tenants.lastBacklogId, queue.at.now) === null) return idsExhausted
+  // A restore tells older jobs by their times, also after the clock has gone back.
+  const isAhead = queue.stream.lastId.ms > queue.at.now
+  const lastId = laterId(tenants.lastBacklogId, isAhead ? queue.stream.lastId : MIN_ID)
+  if (idAt(lastId, queue.at.now) === null) return idsExhausted
   const backlog = targetOf(queue, backlogKeyOf(queue.key, tenant) as string)
   if (isError(backlog)) return backlog
   tenants.ledger.notice(tenant, backlog.stream, tenants.lastBacklogId)
-  backlog.stream.lastId = laterId(backlog.stream.lastId, tenants.lastBacklogId)
+  backlog.stream.lastId = laterId(backlog.stream.lastId, lastId)
   tenants.lastBacklogId = append(backlog, fields, queue)
   if (backlog.stream.length === 1) tenants.ledger.noteFront(tenant, backlog.stream)
   queue.state.noteChange(queue.key)

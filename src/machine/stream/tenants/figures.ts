@@ -8,7 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import { lagCounter, roughNextId } from '../delivery/figures.ts'
 import { readNotes } from '../delivery/notes.ts'
 import type { JobQueue } from '../jobs/job-queue.ts'
-import { isSkipped } from '../lineage.ts'
+import { clipped, isSkipped } from '../lineage.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, earlierId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { backlogIn } from './backlogs.ts'
@@ -197,12 +197,18 @@ export class TenantFigures {
   #countBacklogs(): void {
     const { state, key, group } = this.#queue
     const skipsTo = group?.turns?.skipsTo ?? MIN_ID
+    const also = group?.turns ? [group.turns.alsoSkips] : []
     for (const name of state.table.backlogs.of(key).keys()) {
       const backlog = backlogIn(state, key, name)
       if (backlog === null) continue
       const isWhole = compareIds(skipsTo, backlog.firstId()) < 0
-      const count = isWhole ? backlog.length : backlog.countAfter(skipsTo)
-      this.#addUnread(name, { count, since: Number(backlog.idAfter(skipsTo)?.ms ?? NEVER) })
+      let count = isWhole ? backlog.length : backlog.countAfter(skipsTo)
+      let first = backlog.idAfter(skipsTo)
+      for (const { after, last } of clipped(also, { after: skipsTo, last: backlog.lastId })) {
+        count -= backlog.countAfter(after) - backlog.countAfter(last)
+        if (first !== null && group?.turns?.skips(first)) first = backlog.idAfter(last)
+      }
+      this.#addUnread(name, { count, since: Number(first?.ms ?? NEVER) })
     }
   }
 }

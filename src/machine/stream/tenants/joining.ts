@@ -5,9 +5,10 @@ import { type IdRange, NO_LINEAGE } from '../lineage.ts'
 import { Runs } from '../runs.ts'
 import { Stream } from '../stream.ts'
 import { compareIds, earlierId, equalIds, laterId, MIN_ID, nextId } from '../stream-id.ts'
-import { BacklogLedger } from './backlog-ledger.ts'
+import { BacklogLedger, type Gap, idBefore } from './backlog-ledger.ts'
 import { backlogIn } from './backlogs.ts'
 import { applyLimits, beginTurns, tenantsOf, turnOn } from './configuring.ts'
+import { backlogNameOf } from './names.ts'
 import { CONFIGURED_MAX, type QueueTenants } from './queue-tenants.ts'
 
 type Queue = { readonly state: Keyspace; readonly key: string; readonly stream: Stream }
@@ -46,7 +47,10 @@ export function joinTenants(queue: Queue, old: Stream): void {
     if (group) beginTurns(stream, group)
     if (!group?.turns || former === null) continue
     // A seek of the live group has skipped no job of the old queue.
-    group.turns.skipAlso(old.groups.get(name)?.turns?.skipsTo ?? MIN_ID, former.lastBacklogId)
+    const [skipsAny, turns] = [group.turns.skipsAny, old.groups.get(name)?.turns]
+    group.turns.skipAlso(turns?.skipsTo ?? MIN_ID, former.lastBacklogId)
+    // The old queue may have been restored itself.
+    if (turns && !skipsAny) group.turns.alsoSkips = turns.alsoSkips
   }
 }
 
@@ -77,9 +81,27 @@ export function noticeBacklogs({ state, key, stream }: Queue): void {
   }
 }
 
-/** The first of `gaps` in which the old copy of a backlog has jobs. */
-export function gapFor(gaps: readonly IdRange[], old: Stream): IdRange | undefined {
-  return gaps.find(({ after, last }) => old.countAfter(after) > old.countAfter(last))
+/** Calls `trim`, which removes entries from the front of `stream`. If that is a backlog, its queue notes the gap. */
+export function trimNoting({ state, key, stream }: Queue, trim: () => number): number {
+  const name = backlogNameOf(key)
+  const queue = name && state.stream(name.queue)
+  if (name === null || !(queue instanceof Stream)) return trim()
+  const tenants = tenantsOf(queue)
+  tenants.ledger.notice(name.tenant, stream, tenants.lastBacklogId)
+  tenants.lastBacklogId = laterId(tenants.lastBacklogId, stream.lastId)
+  const after = idBefore(stream)
+  const removed = trim()
+  if (removed > 0) tenants.ledger.noteTrim(name.tenant, after, stream)
+  state.noteChange(name.queue)
+  return removed
+}
+
+/** Those of `gaps` in which the old copy of a backlog has jobs. */
+export function gapsFor(gaps: readonly Gap[], old: Stream, undoesTrim: boolean): Gap[] {
+  return gaps.filter(
+    ({ after, last, isTrim }) =>
+      (undoesTrim || !isTrim) && old.countAfter(after) > old.countAfter(last),
+  )
 }
 
 /** The entries of `old` within `gap`, which must have one. They share its blocks. */

@@ -10,6 +10,8 @@ import { Layout } from '../../../../src/broker/jobs/layout.ts'
 import { payloadOf } from '../../../../src/machine/encoding/rdb/values.ts'
 import { readGlob } from '../../../../src/machine/glob.ts'
 import { ALL_SLOTS } from '../../../../src/machine/slot-states.ts'
+import { JobQueue } from '../../../../src/machine/stream/jobs/job-queue.ts'
+import { TenantFigures } from '../../../../src/machine/stream/tenants/figures.ts'
 import { Prng } from '../../../sim/prng.ts'
 import { mapOf } from '../../../support/delivery/answers.ts'
 import { repeats } from '../../../support/full.ts'
@@ -189,6 +191,123 @@ test('after any loss, each job of the backup runs once and in order', t => {
   assert.ok(restored > 1_000)
 })
 
+/** The jobs of each ordering key, whatever their age. */
+const byOrder = (jobs: Iterable<string>) =>
+  Object.groupBy(jobs, data => laneOf(data.slice(data.indexOf('/'))))
+
+test('after any loss, the jobs that have not started run in the order of their adds', t => {
+  t.after(useSmallWindows())
+  const [trim, backlog] = ['XTRIM q MAXLEN 0', '{q}:@tenant:a']
+  const losses = [
+    ['FLUSHALL'],
+    ['DEL q'],
+    [`DEL ${backlog}`],
+    [`XTRIM ${backlog} MAXLEN 0`],
+    [`XTRIM ${backlog} MAXLEN 5`, `XTRIM ${backlog} MAXLEN 2`],
+    [trim, ...TENANTS.map(name => `XTRIM {q}:@tenant:${name} MAXLEN 0`)],
+  ]
+  for (let seed = 0; seed < repeats(300); seed += 1) {
+    const random = new Prng(`tenants-order/${seed}`)
+    const loss = random.pick(losses)
+    const where = `seed ${seed}, ${loss}`
+    const q = new Queue()
+    q.live('old', random, 10 + random.below(60))
+    const backup = sent(q.keys())
+    q.lines(...loss)
+    q.now += 1
+    q.define()
+    q.live('new', random, random.pick([0, 5, 80]))
+    const wanted = [...q.unfinished]
+    q.done = []
+    q.restore(backup, () => q.ring(), loss[0]?.startsWith('XTRIM') ? 'merge' : 'join')
+    for (const data of wanted.filter(each => each.startsWith('new'))) {
+      const job = q.job(data) ?? mapOf(q.lines(`XJOB GET q ENTRY ${q.entries.get(data)}`) ?? [])
+      assert.equal(job.state, 'waiting', `${where}, ${data}`)
+    }
+    q.drain()
+    assert.deepEqual(byOrder(q.done), byOrder(wanted), where)
+    q.restore(backup, () => q.ring(), 'merge')
+    q.drain()
+    assert.equal(q.done.length, wanted.length, where)
+  }
+})
+
+test('only a merge undoes the trims of a backlog, and the jobs between them run once', t => {
+  t.after(useSmallWindows())
+  const q = new Queue()
+  q.add('x', 'a', 40)
+  const backup = sent(q.keys())
+  for (const length of [30, 15]) {
+    q.lines(`XTRIM {q}:@tenant:a MAXLEN ${length}`)
+    for (let i = 0; i < 6; i += 1) q.finish(q.read())
+  }
+  q.restore(backup)
+  assert.ok(q.lines('XLEN {q}:@tenant:a') < 15)
+  const wanted = [...q.unfinished]
+  q.done = []
+  q.restore(backup, () => {}, 'merge')
+  q.drain()
+  assert.deepEqual(q.done, wanted)
+})
+
+test('a clock that has gone back does not make older jobs wait for a backlog', t => {
+  t.after(useSmallWindows())
+  const q = new Queue()
+  q.add('x', 'a', 4)
+  q.now -= 100
+  q.add('x', 'a', 4)
+  const backup = sent(q.keys())
+  q.lines('DEL {q}:@tenant:a')
+  q.restore(backup)
+  q.now += 200
+  q.drain()
+  assert.deepEqual(q.done, [...q.entries.keys()])
+})
+
+test('newer jobs make way for an old backlog without a repeat or a loss in any group', t => {
+  t.after(useSmallWindows())
+  const q = new Queue()
+  q.add('old', 'a', 10)
+  const backup = sent(q.keys())
+  q.lines('FLUSHALL')
+  q.now += 1
+  q.define()
+  q.add('skipped', 'b', 6)
+  q.lines('XGROUP SETID q workers $', 'XGROUP CREATE q audit $')
+  q.add('new', 'a', 4)
+  const audit = (count: number): string[] => {
+    const reply = q.lines(`XREADGROUP GROUP audit c COUNT ${count} NOACK STREAMS q >`)
+    return JSON.stringify(reply).match(/(?<="data",")new[^"]+/g) ?? []
+  }
+  const seen = audit(1)
+  q.restore(backup)
+  for (let i = 0; i < 30; i += 1) {
+    q.finish(q.read())
+    seen.push(...audit(100))
+  }
+  const all = [...q.entries.keys()]
+  const [old, fresh] = [all.slice(0, 10), all.slice(16)]
+  assert.deepEqual(seen, fresh)
+  // The job that one group has had stays in the queue's stream.
+  assert.deepEqual(q.done, [...old.slice(0, 4), fresh[0], ...old.slice(4), ...fresh.slice(1)])
+})
+
+test('a partition that has never had a job gets the settings of its tenants back', t => {
+  t.after(useSmallWindows())
+  for (const count of [2, 3]) {
+    const old = new Queue(2)
+    old.lines(`XJOB TENANT ${old.keyOf('a')} a {"paused":true}`)
+    const live = new Queue(count, 2_000_000)
+    live.add('new', 'a')
+    const to = { database: 0, name: 'q', count }
+    const keys = count === 2 ? old.keys() : (reshape(old.keys(), to, TENANTS_LEVEL) as PastKey[])
+    live.restore(sent(keys))
+    assert.deepEqual(live.read(live.keyOf('a')), [])
+    live.lines(`XJOB TENANT ${live.keyOf('a')} a {"paused":false}`)
+    assert.equal(live.read(live.keyOf('a')).length, 1)
+  }
+})
+
 test('jobs that are added during a restore wait for the old backlog, but not beyond the load', t => {
   t.after(useSmallWindows())
   for (const arrives of [true, false]) {
@@ -274,6 +393,14 @@ test('a seek skips the backlogs of its own queue, and none of the other', t => {
   q.define()
   skip()
   q.restore(backup)
+  const counts = new TenantFigures(JobQueue.open(q.machine.keyspace, 'q', q.now) as JobQueue)
+  assert.equal(counts.countsOf('a').waiting, 10)
+  // Both skips outlast another loss.
+  const again = sent(q.keys())
+  q.lines('FLUSHALL')
+  q.now += 1
+  q.define()
+  q.restore(again)
   q.drain()
   assert.deepEqual(q.done, [...q.entries.keys()].slice(10, 20))
 })

@@ -185,6 +185,18 @@ test('a backlog that grows faster than workers drain it makes the lag grow', () 
   assert.equal(Math.round(rig.queues().queues[0]?.writeRate ?? 0), 3)
 })
 
+test('backlogs that a RENAME of their queue has left behind are named', () => {
+  const rig = new TenantsRig()
+  rig.add('a', WINDOW + 2)
+  rig.run('RENAME mail post')
+  rig.pass(LONG_S)
+  const lost = rig.findings().findings.filter(({ cause }) => cause === 'no-queue')
+  assert.deepEqual(
+    lost.map(({ key, count }) => [key, count]),
+    [['mail', 2]],
+  )
+})
+
 test('backlogs whose queue is gone are named, until it is there again', () => {
   const rig = new TenantsRig()
   rig.add('a', WINDOW + 2)
