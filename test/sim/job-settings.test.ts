@@ -74,6 +74,7 @@ for (const partitions of [undefined, 2]) {
 
   test(`no setting of ${kind} changes another, also in a partition that is made again`, () => {
     const { site, configure, keys } = start('absent settings')
+    const tenants = { concurrency: 3, rate: [2, 50], weight: 2, paused: false }
     const all = {
       ...{ leaseMs: 900, maxDeliveries: 2, backoffMs: [3, 4], keepFinished: 50, timeoutMs: 700 },
       ...{
@@ -81,11 +82,14 @@ for (const partitions of [undefined, 2]) {
         retentionMs: DAY_MS,
         groups: ['audit'],
         rate: partitions ? [0, 0] : [5, 100],
+        maxRunning: partitions ? 0 : 9,
+        tenants,
       },
     }
     const changes = {
       ...{ leaseMs: 1, maxDeliveries: 0, backoffMs: [0, 0], timeoutMs: 0, paused: false },
-      ...{ retentionMs: 0, rate: [0, 0], keepFinished: -1 },
+      ...{ retentionMs: 0, rate: [0, 0], keepFinished: -1, maxRunning: 0 },
+      tenants: { ...tenants, concurrency: 0 },
     }
     for (const [name, value] of Object.entries(changes)) {
       assert.deepEqual(configure(all), all)

@@ -289,6 +289,31 @@ test('a tenant at its concurrency keeps its places beside the slow jobs of anoth
   assert.ok(slow > 14 && fast > 4, `${slow} and ${fast} places`)
 })
 
+test('a new worker keeps places for the partitions that it is still setting up', () => {
+  const site = new Tenanted('new worker', 16, {}, 100)
+  const names = numbered(16).map((_, index) =>
+    Array.from({ length: 99 }, (_, n) => `t${n}`).find(name => crc32(name) % 16 === index),
+  )
+  for (const tenant of names) site.flood(tenant, 40)
+  const worker = site.worker({ concurrency: 32 })
+  site.nth(worker, 32)
+  assert.equal(new Set(worker.jobs.map(({ tenant }) => tenant)).size, 16)
+})
+
+test('jobs of equal length do not free all places of a worker at once', () => {
+  const site = new Tenanted('waves', undefined, {}, 100)
+  site.flood('a', 500)
+  const worker = site.timed(20, () => 200)
+  site.pass(2_000)
+  let most = 0
+  for (let ms = 0; ms < 1_000; ms += 5) {
+    const before = worker.jobs.length
+    site.pass(5)
+    most = Math.max(most, worker.jobs.length - before)
+  }
+  assert.ok(most > 0 && most < 15, `${most} jobs started together`)
+})
+
 test('reads that only line jobs up follow each other at once', () => {
   const site = new Tenanted('lining', 1, { tenants: { paused: true } }, 100_000)
   site.limit('quiet', { paused: false })

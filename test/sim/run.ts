@@ -17,6 +17,7 @@ import { keySettings } from '../../src/machine/keys/key-settings.ts'
 import type { Operation } from '../support/checkers/history.ts'
 import { checkLog } from '../support/checkers/log-checker.ts'
 import { checkOwnership } from '../support/checkers/ownership-checker.ts'
+import { useSmallWindows } from '../support/small-windows.ts'
 import type { Actor } from './actor.ts'
 import { type Build, FIRST_LEVEL_ONLY, PRESENT } from './build.ts'
 import { CLIENTS_FROM, Client } from './client.ts'
@@ -91,11 +92,13 @@ export function runSeed(seed: number, options: RunOptions = {}): RunResult {
   const run = new Run(seed, options)
   let failure: string | null = null
   const restoreTables = sizeTablesFor(seed)
+  const restoreWindows = useSmallWindows()
   try {
     run.play()
   } catch (error) {
     failure = describe(error)
   }
+  restoreWindows()
   restoreTables()
   return run.result(failure)
 }

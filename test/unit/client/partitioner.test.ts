@@ -39,7 +39,7 @@ async function rig(keys: string[] = []) {
   const add = (id, { partitions, ...call } = {}) => {
     const order = /^[a-z]/.exec(id)?.[0]
     const to = { name: 'q', partitions }
-    const job = { to, id, order, partitionBy: order, head: [], fields: [id] }
+    const job = { to, id, order, partitionBy: order, head: [], fields: [id], prefix: '' }
     return new Promise(settle => partitioner.add(job, call, { settle }))
       .then(outcome => outcome.code ?? splitEntry(outcome.entryId).entry)
       .then(outcome => Object.assign(outcomes, { [id]: outcome }))

@@ -56,7 +56,7 @@ export class ReadScheduler {
       const isLast = queue === this.#queues.at(-1)
       // Later queues get the capacity that a read has left, so it takes all, and no other read overlaps it.
       if ((isLast || queue.reserved === 0) && !this.#readFairly(queue))
-        this.#readInTurn(queue, isLast ? SHARE_MIN : 1)
+        this.#readInTurn(queue, readShareOf(queue, isLast))
       if (isLast || queue.reserved > 0 || queue.isPreparing) return
     }
   }
@@ -95,7 +95,8 @@ export class ReadScheduler {
     if (!queue.hasTenants || streams.length <= 1) return false
     const capacity = this.#offered
     const indexes = streams.map((_, i) => (turn + 1 + i) % streams.length)
-    const claims = indexes.map(index => this.#claimOf(streams[index] as WorkedStream))
+    const { isPreparing } = queue
+    const claims = indexes.map(index => this.#claimOf(streams[index] as WorkedStream, isPreparing))
     const isWanted = streams.some(({ reader }) => reader.estimate > 0)
     const shares = isWanted ? fairShares(claims, capacity) : null
     for (const [i, index] of indexes.entries()) {
@@ -108,8 +109,12 @@ export class ReadScheduler {
     return shares !== null
   }
 
-  #claimOf(stream: WorkedStream): Claim {
+  /** @param isPreparing the worker still waits for the partitions that it is setting up */
+  #claimOf(stream: WorkedStream, isPreparing: boolean): Claim {
     const { reader, sender, link, heldCount } = stream
+    // The partition that is ready first would otherwise fill a new worker.
+    if (isPreparing && reader.isPreparing && !link.isFailing)
+      return { has: heldCount, wants: this.#concurrency }
     const mayClaim = (reader.mayRead || reader.reserved > 0) && !this.#isHeldUp(stream)
     // An outcome may free its tenant's next job. A PEEK would tell only after the place has gone to another partition.
     const freed = link.isFailing ? 0 : sender.count
@@ -154,4 +159,10 @@ export class ReadScheduler {
     }
     return lastAttempts.awaited.size > 0 && lastAttempts.advance()
   }
+}
+
+function readShareOf(queue: WorkedQueue, isLast: boolean): number {
+  // A new worker does not know yet whether the queue has tenants, so it leaves places for every partition.
+  if (queue.isPreparing && queue.streams.length > 0) return 1 / queue.streams.length
+  return isLast ? SHARE_MIN : 1
 }
