@@ -9,8 +9,8 @@ import type { LinkHost } from './link.ts'
 
 /** Shorter rounds delay nobody much, and a pause would slow them down. */
 const ROUND_MS_MIN: Ms = 50
-const PAUSE_SHARE = 1 / 5
-const PAUSE_MS_MAX: Ms = 25
+const PAUSE_SHARE = 2 / 5
+const PAUSE_MS_MAX: Ms = 40
 
 export class Stagger {
   /** So many free places must not be filled yet. */
