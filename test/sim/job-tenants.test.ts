@@ -303,15 +303,14 @@ test('a new worker keeps places for the partitions that it is still setting up',
 test('jobs of equal length do not free all places of a worker at once', () => {
   const site = new Tenanted('waves', undefined, {}, 100)
   site.flood('a', 500)
-  const worker = site.timed(20, () => 200)
-  site.pass(2_000)
-  let most = 0
-  for (let ms = 0; ms < 1_000; ms += 5) {
-    const before = worker.jobs.length
-    site.pass(5)
-    most = Math.max(most, worker.jobs.length - before)
-  }
-  assert.ok(most > 0 && most < 15, `${most} jobs started together`)
+  const worker = site.worker({ concurrency: 20 })
+  site.nth(worker, 20)
+  site.pass(200)
+  worker.finishAll(worker.jobs)
+  site.pass(30)
+  assert.equal(worker.running.size, 10)
+  site.pass(40)
+  assert.equal(worker.running.size, 20)
 })
 
 test('reads that only line jobs up follow each other at once', () => {

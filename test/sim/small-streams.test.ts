@@ -104,6 +104,25 @@ test('tails stay in memory while it is plentiful, and then the largest go, thoug
   story.expectAll()
 })
 
+test('the jobs of tenants stay in memory while it is plentiful', () => {
+  const own = memory(256 * MiB, 0)
+  const story = new Backlogs('tenants', { memories: [own, own, own] })
+  const flood = (key, ...more) => {
+    for (let i = 0; i < 120; i += 1) {
+      const tenant = key === 'fair' ? ['@tenant', 'a'] : []
+      story.say(key, 'XADD', key, ...more, '*', 'v', '.'.repeat(100 * KiB), ...tenant)
+      story.pass(500)
+    }
+    return story.files()
+  }
+  assert.equal(flood('fair', 'TENANTS'), 0)
+  const ofPlain = flood('plain')
+  assert.ok(ofPlain > 0)
+  own.otherBytes = 245 * MiB
+  story.pass(25_000)
+  assert.ok(residentBytes(story.node(1)) < 8 * MiB)
+})
+
 test('a leader closes tails before a smaller follower is full', () => {
   const story = new Backlogs('follower', { memories: [undefined, undefined, memory(MiB)] })
   assert.notEqual(story.leader(), 3)

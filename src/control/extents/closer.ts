@@ -27,6 +27,7 @@ import type { StoredRun } from '../../machine/stream/extents/stored-run.ts'
 import { classOf } from '../../machine/stream/extents/tail-sizes.ts'
 import type { Runs } from '../../machine/stream/runs.ts'
 import { Stream } from '../../machine/stream/stream.ts'
+import { activeTenantsOf } from '../../machine/stream/tenants/configuring.ts'
 import type { MovingShard } from '../moves/ports.ts'
 import { requesterOf } from '../moves/step-proposer.ts'
 import { Bursts } from './bursts.ts'
@@ -49,6 +50,8 @@ const SPARSE_SHARE = 1 / 4
 const SPARSE_REST_MS: Ms = 2_000
 /** Delayed entries arrive faster from memory, so while it is plentiful a stream keeps so many extents' worth. */
 const DELAYED_EXTENTS_MAX = 64
+/** The same for a queue with tenants, whose jobs start in another order than they are stored in. */
+const TENANT_EXTENTS_MAX = 16
 
 type Found = { readonly keyspace: Keyspace; readonly key: string }
 type Closing = (id: string, bytes: number) => Argv
@@ -185,8 +188,8 @@ export class Closer {
     const isDue = this.demand.bytes > 0
     const isRoomy = !isDue && !this.demand.isShort
     if (isRoomy && this.#bursts.spares(stream, now, memoryOf(self).bytesMax)) return
-    const fits = stream.storedBytes === 0 && stream.bytes < this.#extentBytes * DELAYED_EXTENTS_MAX
-    if (isRoomy && fits && hasDelayed(stream)) return
+    const fits = stream.bytes < this.#extentBytes * residentExtentsOf(stream)
+    if (isRoomy && fits && stream.storedBytes === 0) return
     // Acks would read the newest records of a table of ids back, and the cache would keep far more than this.
     const kept = stream.jobIndex === null || isDue ? this.#keptBytes : this.#extentBytes
     if (this.#closeFull(stream.runs, stretchesOf(stream), kept, closing(found)) || !isDue) return
@@ -278,6 +281,11 @@ function closableAt({ keyspace, key }: Found, level: Level): Stream | null {
   if (record === null || keyspace.states.hides(record.slot)) return null
   const { value } = record
   return value instanceof Stream && mayClose(value, level) ? value : null
+}
+
+function residentExtentsOf(stream: Stream): number {
+  if (hasDelayed(stream)) return DELAYED_EXTENTS_MAX
+  return activeTenantsOf(stream) === null ? 0 : TENANT_EXTENTS_MAX
 }
 
 function inDatabase({ keyspace }: Found, argv: Argv): Argv {
