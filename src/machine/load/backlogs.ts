@@ -65,9 +65,10 @@ export function loadBacklog(
   let hasGot = false
   // Each goes in front, so the latest comes first.
   for (const gap of joins ? open.toReversed() : open.slice(0, 1)) {
+    const jobs = joins ? jobsIn(old, gap) : old
     // If this load has brought the queue, the newer jobs have made way already.
-    if (joins && (gap.isTrim || !isAwaited)) makeWayFor(step, tenant, gap)
-    if (!putInFront(step, tenant, joins ? jobsIn(old, gap) : old, expiry)) continue
+    if (joins && (gap.isTrim || !isAwaited)) makeWayFor(step, tenant, jobs.lastId)
+    if (!putInFront(step, tenant, jobs, expiry)) continue
     ledger.close(tenant, gap)
     hasGot = true
   }
@@ -75,8 +76,12 @@ export function loadBacklog(
   return hasGot
 }
 
-/** A job that was in no backlog is newer if its time is later, since backlogs never give an earlier time (`appendToBacklog`). */
-function makeWayFor(queue: DeliveryStep, tenant: string, { last }: Gap): void {
+/**
+ * A job that was in no backlog is newer if its time is later, since backlogs never give an earlier time (`appendToBacklog`).
+ *
+ * @param last of the restored jobs. Their gap may end much later, because all backlogs of a queue share their IDs
+ */
+function makeWayFor(queue: DeliveryStep, tenant: string, last: StreamId): void {
   takeBack(queue, {
     after: startedTo(queue.stream),
     lostTo: new Map([[tenant, last]]),

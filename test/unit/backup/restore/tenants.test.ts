@@ -232,6 +232,22 @@ test('after any loss, the jobs that have not started run in the order of their a
   }
 })
 
+test('newer jobs make way for a lost backlog, also if that of another tenant has grown since', t => {
+  t.after(useSmallWindows())
+  const q = new Queue()
+  q.add('old', 'a', 10)
+  const backup = sent(q.keys())
+  q.lines('DEL {q}:@tenant:a')
+  q.finish(q.read())
+  q.now += 1
+  q.add('new', 'a')
+  q.now += 1
+  q.add('new', 'b', 6)
+  q.restore(backup)
+  q.drain()
+  assert.deepEqual(byOrder(q.done), byOrder(q.entries.keys()))
+})
+
 test('only a merge undoes the trims of a backlog, and the jobs between them run once', t => {
   t.after(useSmallWindows())
   const q = new Queue()
