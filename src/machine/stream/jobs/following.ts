@@ -46,8 +46,9 @@ export function followBacklog(
   if (table === null || inspectStreamAt(state, key, start.location)?.has(start.entryId)) return null
   if (table.find(id) !== null) return id
   if (mayHaveReturned) return null
-  const hasArrived = !isBacklog && Boolean(queue?.trail?.after('later', start.entryId))
-  return !hasArrived && queue?.queue?.tenants?.hasMovedIds ? lostTrack : null
+  const arrived = isBacklog ? null : queue?.trail?.after('later', start.entryId)
+  if (arrived) return followBacklog(state, key, { location: 'queue', entryId: arrived })
+  return queue?.queue?.tenants?.hasMovedIds ? lostTrack : null
 }
 
 /** Returns the last entry that the job of `start` is known to have had. That entry may be gone. */

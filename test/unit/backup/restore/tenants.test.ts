@@ -248,6 +248,24 @@ test('newer jobs make way for a lost backlog, also if that of another tenant has
   assert.deepEqual(byOrder(q.done), byOrder(q.entries.keys()))
 })
 
+test('a delayed job without an id is found after it has made way for an old backlog', t => {
+  t.after(useSmallWindows())
+  const q = new Queue()
+  q.add('old', 'a', 10)
+  const backup = sent(q.keys())
+  q.lines('FLUSHALL')
+  q.now += 1
+  q.define()
+  const [entry] = q.lines('XADD q TENANTS DELAY 1 * data late @tenant a order o')
+  q.now += 1
+  q.ring()
+  q.restore(backup)
+  assert.equal(mapOf(q.lines(`XJOB GET q ENTRY ${entry}`) ?? []).state, 'waiting')
+  q.lines(`XJOB REMOVE q ENTRY ${entry}`)
+  q.drain()
+  assert.deepEqual(q.done, [...q.entries.keys()])
+})
+
 test('only a merge undoes the trims of a backlog, and the jobs between them run once', t => {
   t.after(useSmallWindows())
   const q = new Queue()
