@@ -168,10 +168,15 @@ export class Load implements FeedHost {
     return true
   }
 
-  /** @param mark the shard of the key gets this position together with it */
-  endKey(mark?: Mark): void {
+  /**
+   * @param mark the shard of the key gets this position together with it
+   * @param endsPut the key may take the shard much longer than its size tells
+   */
+  endKey(mark?: Mark, endsPut = false): void {
+    const feed = this.#open as Feed
     if (mark !== undefined) this.positions.set(mark.source, mark)
     this.#closeKey(true)
+    if (endsPut) void feed.seal()
   }
 
   /** Whether the shard of `key` has `mark` already, from this attempt or an earlier one. */

@@ -342,11 +342,13 @@ export class Sender {
     if (value instanceof Stream && level < SHARED_QUEUES_LEVEL) forgetRepeats(value)
     const cut = value instanceof Stream ? value.cut(level) : value.cut()
     cut.inline?.()
+    // The shard may search the whole queue for the jobs that must make way (taking-back.ts).
+    const endsPut = key.backlog !== undefined && (ifExists === 'join' || ifExists === 'merge')
     for (let isLast = false; !isLast; ) {
       part.clear()
       isLast = cut.write(part, PART_BYTES)
       load.part(part.view(0, part.length))
-      if (isLast) load.endKey(mark)
+      if (isLast) load.endKey(mark, endsPut)
       yield part.length
     }
   }

@@ -39,6 +39,8 @@ import { backlogLocationOf } from '../stream/tenants/tenant-name.ts'
 const ENTRIES_MAX = 200_000
 const BYTES_MAX = 64 * 1024 * 1024
 const GROUPS_MAX = 64
+/** Approximate nanoseconds to look at an entry (`KeyspaceShared.strain`). */
+const ENTRY_WORK = 200
 /** No backlog gets so many jobs in a millisecond, so the IDs from this one on have named none. */
 const UNUSED_SEQ = 2 ** 32
 
@@ -60,7 +62,9 @@ export function startedTo({ groups }: Stream): StreamId {
 export function takeBack(queue: DeliveryStep, newer: Newer): void {
   const { stream } = queue
   if (newer.lostTo.size === 0 || stream.groups.size > GROUPS_MAX) return
-  if (stream.countAfter(newer.after) > ENTRIES_MAX) return
+  const count = stream.countAfter(newer.after)
+  if (count > ENTRIES_MAX) return
+  queue.state.shared.strain += count * ENTRY_WORK
   // A group would pass over a job with a lower ID.
   const skipped = [...stream.groups.values()]
     .flatMap(({ turns }) => (turns === null ? [] : [turns.skipsTo, turns.alsoSkips.last]))

@@ -1,7 +1,9 @@
 // The backlogs of tenants go wherever their queue goes, and bring no job back that has moved on.
 
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { Layout } from '../../../src/broker/jobs/layout.ts'
+import { FrameWriter } from '../../../src/load/frame-writer.ts'
 import { command } from '../../support/backup/command-line.ts'
 import { mapOf } from '../../support/delivery/answers.ts'
 import { until } from '../../support/until.ts'
@@ -121,6 +123,17 @@ export const TENANTS: Cases = {
       await undo(rig, '--key', 'q', '--command', 'XTRIM', '--limit', String(1 + Number(withQueue)))
       assert.deepEqual((await work(rig, 'q')).sort(), [...BIG, 'big-new'].sort())
     }
+  },
+
+  async 'each backlog goes in a PUT of its own, since it may cost a search of its queue'(rig) {
+    const tenants = named('t', 3)
+    for (const tenant of tenants) await flood(rig, 'q', named(`${tenant}-`, 1_001))
+    await rig.backUp()
+    await rig.lines(`DEL ${tenants.map(tenant => `{q}:@tenant:${tenant}`).join(' ')}`)
+    const take = mock.method(FrameWriter.prototype, 'take')
+    await rig.restore('--keys', 'q', '--merge').finally(() => take.mock.restore())
+    const counts = take.mock.calls.map(({ result }) => `${result}`.match(/:@tenant:/g)?.length)
+    assert.deepEqual(counts.filter(Boolean), [1, 1, 1])
   },
 
   async 'backlogs follow their queue into a copy, and are replaced with it'(_, rig) {
