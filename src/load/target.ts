@@ -241,7 +241,7 @@ export async function streamFacts(
   status: TargetStatus,
   database: Database,
   key: string,
-): Promise<JoinFacts | null> {
+): Promise<(JoinFacts & { readonly isDamaged: boolean }) | null> {
   const reply = await askAbout('STREAM', target, status, database, key)
   if (reply === null) return null
   const { value, text, number } = fieldsOf(reply)
@@ -251,6 +251,7 @@ export async function streamFacts(
     groupCount: number('groups'),
     // Earlier builds have no tenants, and do not tell.
     configuredCount: number('configured_tenants') || 0,
+    isDamaged: number('damaged') === 1,
     isBlank: number('blank') === 1,
     isWhole: number('whole') === 1,
     isTimed: number('timed') === 1,

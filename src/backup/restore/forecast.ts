@@ -111,6 +111,7 @@ export async function forecastsOf(
 ): Promise<Shares> {
   const forecasts: Shares = new Map()
   let [named, omissions] = [0, 0]
+  const keptQueues = new Set<string>()
   for await (const key of keys) {
     const { record, name, fate, omission } = key
     const forecast = shareOf(forecasts, key)
@@ -128,10 +129,15 @@ export async function forecastsOf(
       continue
     }
     if (fate === 'kept') {
+      if (record.value instanceof Stream && record.value.queue?.tenants)
+        keptQueues.add(`${key.database} ${name}`)
       named += 1
       if (named <= KEPT_NAMED_MAX) forecast.keptNames.push(spelled(name))
       continue
     }
+    // A queue that gets a backlog back is not left out, although its own stream stays as it is.
+    if (key.backlog !== undefined && keptQueues.delete(`${key.database} ${key.backlog.queue}`))
+      forgetKept(forecast, spelled(key.backlog.queue))
     if (isHead(key)) forecast.heads.push(detached(key))
     if (key.meetsBlank === true && isBlank(record.value)) forecast.blanks += 1
     if (hasEntries(record.value) && (fate === 'restored' || fate === 'merged'))
@@ -144,6 +150,11 @@ export async function forecastsOf(
     if (fate !== 'merged') countDue(record, terms.now, forecast.counts)
   }
   return forecasts
+}
+
+function forgetKept({ counts, keptNames }: Forecast, name: string): void {
+  counts.kept -= 1
+  if (keptNames.includes(name)) keptNames.splice(keptNames.indexOf(name), 1)
 }
 
 /** @returns false: it has that name already, or too many */

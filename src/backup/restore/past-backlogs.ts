@@ -59,7 +59,8 @@ export async function judgeBacklog(
     if (follows) {
       const hasAll =
         live !== null && queue?.fate !== 'replaced' && compareIds(live.firstId, old.firstId()) === 0
-      return { fate: hasAll || old.length === 0 ? 'kept' : fate, name }
+      if (hasAll || old.length === 0) return { fate: 'kept', name }
+      return { fate, name, entries: queue?.fate === 'merged' ? old.length : 0 }
     }
     const gaps = await backlogGaps(executor, target, database, name)
     const open = gapsFor(gaps ?? [], old, conflict === 'merge')
@@ -67,8 +68,8 @@ export async function judgeBacklog(
     if (gap === undefined) return gaps === null ? null : { fate: 'kept', name }
     const plan = live && planBacklogJoin(live, jobsIn(old, gap))
     if (plan !== null && 'why' in plan) return omitted(plan.why)
-    if (!open.some(({ isTrim }) => isTrim)) return { fate, name }
     const entries = open.reduce((sum, each) => sum + jobsIn(old, each).length, 0)
+    if (!open.some(({ isTrim }) => isTrim)) return { fate, name, entries }
     return { fate: 'merged', name, entries, isTrimmed: true }
   }
   if (queue?.omission !== undefined) return { fate: 'omitted', omission: queue.omission }

@@ -27,6 +27,8 @@ import type { Conflict, Placed, Target } from './placed.ts'
 
 export const QUESTIONS_AT_ONCE = 256
 const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`
+const IS_DAMAGED =
+  'the live queue or its table of ids has entries that are damaged on every running replica. Repair or drop those first, or use --replace'
 const NO_RENAME =
   "a partitioned queue cannot be renamed, since its keys follow from its name. Leave out --rename, or copy only its partitions with --keys 'NAME:*'"
 const NOT_REPLACED =
@@ -164,7 +166,19 @@ export function hasOtherForm(live: LiveQueue, count: number): boolean {
   return live.count !== null && live.count !== count
 }
 
+/** The shard searches a live queue with tenants for newer jobs, and a block that no replica has would stop it. */
 async function placeKey(key: WithQueue, target: Target, conflict: Conflict): Promise<Placed> {
+  const one = await placeUnchecked(key, target, conflict)
+  const { database, record, backlog } = key
+  const hasTenants = record.value instanceof Stream && activeTenantsOf(record.value) !== null
+  const queue = backlog?.queue ?? (hasTenants ? record.key : null)
+  const joins = target.level >= TENANTS_LEVEL && (one.fate === 'merged' || one.fate === 'restored')
+  if (queue === null || !joins || key.placedQueue?.fate === 'replaced') return one
+  const live = await streamFacts(await target.database(database), target, database, queue)
+  return live?.isDamaged === true ? omitted(key, IS_DAMAGED, queue) : one
+}
+
+async function placeUnchecked(key: WithQueue, target: Target, conflict: Conflict): Promise<Placed> {
   if (key.backlog !== undefined && target.level >= TENANTS_LEVEL) {
     const copy = typeof conflict === 'string' ? '' : renamed(key, conflict.rename)
     const verdict = await judgeBacklog(key, target, conflict, copy)

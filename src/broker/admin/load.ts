@@ -18,6 +18,7 @@ import {
 } from '../../machine/replies/refusals.ts'
 import { array, fail, integer, NULL, type Reply } from '../../machine/replies/reply.ts'
 import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
+import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { joinFactsOf } from '../../machine/stream/join-plan.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import type { ReplicaRefusal } from '../../replica/ports.ts'
@@ -189,15 +190,20 @@ function loadOf({ id, attempt, name, isExclusive, state, flaw, at }: LoadRecord)
 
 /** What a tool needs to foresee a join; null: the key is no stream. */
 function streamOf({ keyspace }: MachinePort, database: number, key: string): Reply {
-  const stream = keyspace.databases.find(({ number }) => number === database)?.inspect(key)
+  const state = keyspace.databases.find(({ number }) => number === database)
+  const stream = state?.inspect(key)
   if (stream?.type !== 'stream') return NULL
   const facts = joinFactsOf(stream)
+  const isDamaged = [stream, state?.inspect(tableKeyOf(key) ?? key)].some(
+    each => each?.type === 'stream' && [...each.runs.stored()].some(({ extent }) => extent.isLost),
+  )
   const { maxLength, maxAge, maxBytes, policy } = facts.retention
   return record({
     length: facts.length,
     bytes: facts.bytes,
     groups: facts.groupCount,
     configured_tenants: facts.configuredCount,
+    damaged: Number(isDamaged),
     blank: Number(facts.isBlank),
     whole: Number(facts.isWhole),
     timed: Number(facts.isTimed),

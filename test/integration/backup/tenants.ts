@@ -112,6 +112,19 @@ export const TENANTS: Cases = {
     }
   },
 
+  async 'a restore counts the jobs of a backlog, and does not call their queue left out'(rig) {
+    for (const mistake of [`DEL ${BACKLOG}`, 'FLUSHALL']) {
+      await rig.empty()
+      await flood(rig, 'q', BIG)
+      await rig.backUp()
+      await rig.lines(mistake)
+      await flood(rig, 'q', ['small-new'])
+      const told = await rig.restore('--keys', 'q', '--merge')
+      const lost = mistake === 'FLUSHALL' ? BIG.length : BIG.length - 1_000
+      assert.deepEqual([told.complete, told.kept_keys, told.merged_entries], [true, [], lost])
+    }
+  },
+
   async 'a merge undoes the trim of a backlog, alone or with its queue'(rig) {
     for (const withQueue of [false, true]) {
       await rig.empty()
