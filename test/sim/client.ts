@@ -14,6 +14,7 @@ import type { ProducerMark } from '../../src/broker/ports.ts'
 import type { Outcome } from '../support/checkers/history.ts'
 import { type ArgvBuilder, Connection, type Front } from './connection.ts'
 import { Counts } from './findings.ts'
+import type { Knobs } from './knobs.ts'
 import type { Links } from './links.ts'
 import { formatPlain, type Plain, Refused } from './plain.ts'
 import type { Prng } from './prng.ts'
@@ -26,7 +27,7 @@ export const CLIENTS_FROM = 1_000
 export interface World {
   readonly scheduler: Scheduler
   readonly links: Links
-  readonly knobs: { readonly noSlots?: 'refuse' | 'forward' }
+  readonly knobs: Knobs
   /** The nodes that a client may ask first. */
   readonly advertised: readonly NodeId[]
   /** Null: nobody listens there. */
@@ -292,7 +293,12 @@ export class Client {
       this.#leaders.delete(slotOf(Buffer.from(task.key, 'latin1')))
       this.#later(flight)
     } else if (reply.word === 'INDOUBT') {
-      this.#lostAnswer(flight)
+      // A clock that jumps ahead makes a shard forget its replies. Asking again would never help.
+      const isForgotten =
+        clientErrorOf(reply.text).reason === 'REPLY_FORGOTTEN' &&
+        this.#world.knobs.faults.has('clock-jump')
+      if (isForgotten) this.#end(flight, 'info', null)
+      else this.#lostAnswer(flight)
     } else if (task.expects === 'any' || task.expects?.includes(reply.word)) {
       this.#end(flight, 'ok', reply)
     } else {
