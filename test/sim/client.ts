@@ -14,7 +14,6 @@ import type { ProducerMark } from '../../src/broker/ports.ts'
 import type { Outcome } from '../support/checkers/history.ts'
 import { type ArgvBuilder, Connection, type Front } from './connection.ts'
 import { Counts } from './findings.ts'
-import type { Knobs } from './knobs.ts'
 import type { Links } from './links.ts'
 import { formatPlain, type Plain, Refused } from './plain.ts'
 import type { Prng } from './prng.ts'
@@ -27,7 +26,10 @@ export const CLIENTS_FROM = 1_000
 export interface World {
   readonly scheduler: Scheduler
   readonly links: Links
-  readonly knobs: Knobs
+  readonly knobs: {
+    readonly noSlots?: 'refuse' | 'forward'
+    readonly faults: ReadonlyMap<string, unknown>
+  }
   /** The nodes that a client may ask first. */
   readonly advertised: readonly NodeId[]
   /** Null: nobody listens there. */

@@ -77,7 +77,7 @@ export function loadBacklog(
 }
 
 /**
- * A job that was in no backlog is newer if its time is later, since backlogs never give an earlier time (`appendToBacklog`).
+ * A job that was in no backlog is newer if its time is later, since `appendToBacklog` never gives an earlier time.
  *
  * @param last of the restored jobs. Their gap may end much later, because all backlogs of a queue share their IDs
  */

@@ -33,7 +33,7 @@ export const badCursor = fail('ERR invalid cursor')
 export type OnQueue = {
   readonly key: string
   readonly group?: string
-  /** The words name a tenant or a condition, so builds below TENANTS_LEVEL have answered with this. */
+  /** The words name a tenant, a filter or a condition, so builds below TENANTS_LEVEL have answered with this. */
   readonly former?: ErrorReply | undefined
 }
 

@@ -15,6 +15,7 @@ import {
   integer,
   mapOf,
   type Reply,
+  syntaxError,
   text,
 } from '../../../replies/reply.ts'
 import { parseBetween } from '../../commands/delivery-options.ts'
@@ -71,14 +72,16 @@ function levelOfList(argv: Argv): Level {
 function parseList(argv: Argv): ListArgs | ErrorReply {
   const listed = parseListed(argv, 3)
   const [isNewest, isSoFar] = [hasFlag(argv, 'NEWEST'), hasFlag(argv, 'SOFAR')]
-  const on = parseFiltered(argv, LIST_WORDS + Number(isNewest || isSoFar))
+  const given = parseFiltered(argv, LIST_WORDS + Number(isNewest || isSoFar))
   const count = parseBetween(argv, 5, 'the count', 1, PAGE_JOBS_MAX)
   if (isError(listed)) return listed
-  if (isError(on)) return on
+  if (isError(given)) return given
+  const on = { ...given, former: levelOfList(argv) < TENANTS_LEVEL ? undefined : syntaxError }
   if (!isNewest) {
     const cursor = parseListCursor(cursorAt(argv, 4))
     if (cursor === null || (cursor.after.location === 'done' && listed !== 'done')) return badCursor
-    return isError(count) ? count : { ...on, count, listed, cursor, isSoFar }
+    const former = on.former ?? ((cursor.backlog ?? cursor.ends) === null ? undefined : badCursor)
+    return isError(count) ? count : { ...on, former, count, listed, cursor, isSoFar }
   }
   if (isError(count)) return count
   if (listed !== 'dead' && listed !== 'done') return badOrder
