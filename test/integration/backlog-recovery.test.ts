@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { truncateSync } from 'node:fs'
 import { join } from 'node:path'
+import { test } from 'node:test'
 import { slotOfKey } from '../../src/base/slot.ts'
 import { apply } from '../../src/recover/recover.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
@@ -43,7 +44,7 @@ fullTest('a backlog on disk is worked off in order through slot moves and a reco
   }),
 )
 
-fullTest('a restore leaves out a queue with tenants whose live stream has a lost block', () =>
+test('a restore leaves out a queue with tenants whose live stream has a lost block', () =>
   LocalCluster.run({ nodes: 1, settings: { storage: SMALL_EXTENTS } }, async cluster => {
     const node = cluster.node(1)
     const rig = Rig.of(cluster)
@@ -61,5 +62,4 @@ fullTest('a restore leaves out a queue with tenants whose live stream has a lost
     const omitted = await rig.incomplete(rig, '--keys', 'q', '--merge')
     assert.match(omitted.q, /damaged on every running replica/)
     assert.equal(await Rig.of(cluster).lines('XLEN q'), 50_000)
-  }),
-)
+  }))

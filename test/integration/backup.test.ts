@@ -33,7 +33,7 @@ const CASES = [
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
   ...variants(Object.entries(TABLES), 4),
-  ...variants(Object.entries(TENANTS), 2),
+  ...Object.entries(TENANTS),
   ...variants(Object.entries(LARGE), 0),
 ]
 

@@ -50,7 +50,7 @@ const SPARSE_SHARE = 1 / 4
 const SPARSE_REST_MS: Ms = 2_000
 /** Delayed entries arrive faster from memory, so while it is plentiful a stream keeps so many extents' worth. */
 const DELAYED_EXTENTS_MAX = 64
-/** The same for a queue with tenants, whose jobs start in another order than they are stored in. */
+/** A queue with tenants reads its jobs out of order, so while memory is plentiful it keeps so many extents' worth. */
 const TENANT_EXTENTS_MAX = 16
 
 type Found = { readonly keyspace: Keyspace; readonly key: string }

@@ -168,7 +168,7 @@ function moveBack(
   for (const [{ id }, entry, entryId] of moves) {
     moveJob(queue, { kind: 'return', tenant, entry, from: id, entryId })
     remove(queue, id)
-    // `get` tells the cuts.
+    // `groups.get` lets a snapshot that is being written copy the group before it changes.
     for (const [name, group] of stream.groups.managed)
       if (group.refersTo(id)) settle(queue, stream.groups.get(name) as Group, id)
   }

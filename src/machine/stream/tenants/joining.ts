@@ -96,7 +96,7 @@ export function trimNoting({ state, key, stream }: Queue, trim: () => number): n
   return removed
 }
 
-/** Those of `gaps` in which the old copy of a backlog has jobs. */
+/** Returns the gaps for which the old copy of a backlog has jobs. A trim's gap counts only with `undoesTrim`. */
 export function gapsFor(gaps: readonly Gap[], old: Stream, undoesTrim: boolean): Gap[] {
   return gaps.filter(
     ({ after, last, isTrim }) =>
