@@ -321,6 +321,13 @@ export const ERROR_TABLE = {
     advice:
       'An entry is not enough for this call, and nothing was changed. Add jobs with an `id` and name them by it and by their tenant, or list the jobs to get their current entries.',
   },
+  NO_SUCH_JOB: {
+    word: 'ERR',
+    text: 'ERR no such job',
+    grpc: 'NOT_FOUND',
+    retry: 'useless',
+    advice: 'A signal names a job that is unknown or done, and was not stored.',
+  },
   NOT_UPGRADED: {
     word: 'ERR',
     text: 'ERR not before all nodes are upgraded',

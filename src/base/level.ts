@@ -93,6 +93,8 @@ export const LIVE_RESTORE_LEVEL: Level = 16
 export const TABLE_LEVEL: Level = 16
 /** From this level on jobs may have tenants (machine/stream/tenants). */
 export const TENANTS_LEVEL: Level = 16
+/** From this level on jobs may have steps, signals and children (machine/stream/journal). */
+export const JOURNAL_LEVEL: Level = 16
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -19,7 +19,7 @@ export const protobufFileName = "slotcast/v1/job.proto";
 export const JobState = {
   /** JOB_STATE_UNSPECIFIED - No state. A job whose state is unknown is not returned at all. */
   JOB_STATE_UNSPECIFIED: 0,
-  /** JOB_STATE_DELAYED - It waits for a time: its delay, or the backoff after a failure. */
+  /** JOB_STATE_DELAYED - It waits for a time: its delay, or the backoff after a failure. Or it is parked, and has `waits_for`. */
   JOB_STATE_DELAYED: 1,
   /** JOB_STATE_WAITING - It waits for a worker, or for an earlier job of its order. */
   JOB_STATE_WAITING: 2,
@@ -151,6 +151,64 @@ export interface Job {
   group: string;
   /** The tenant that it was added with, if any. */
   tenant: string;
+  /** The name of a cell that a parked job waits for. */
+  waitsFor: string;
+  /** The cells of its journal, oldest first. Only Get returns them, and a job that is done has none. */
+  cells: JobCell[];
+  /** Set for a child, as long as its entry exists. */
+  parent: JobParent | undefined;
+}
+
+/** A step, a sleep, a signal or a set of children. */
+export interface JobCell {
+  /** Its name. */
+  name: string;
+  /** `step`, `sleep`, `signal` or `children`. */
+  kind: string;
+  /** `waiting` or `done`. A signal may also have `timeout`, and children may have `failed`. */
+  state: string;
+  /** The step's result or the signal's value as JSON. Unset if it has none, or more than 1 KiB. */
+  value?:
+    | Buffer
+    | undefined;
+  /** The size of that value. */
+  valueBytes: number;
+  /** When the cell was made. */
+  startTime:
+    | Timestamp
+    | undefined;
+  /** When the sleep ends, or the wait times out. */
+  dueTime:
+    | Timestamp
+    | undefined;
+  /** When it was complete. */
+  endTime:
+    | Timestamp
+    | undefined;
+  /** Only for children. */
+  children: ChildrenProgress | undefined;
+}
+
+/** How far the children of one call have come. */
+export interface ChildrenProgress {
+  /** Their queue. */
+  queue: string;
+  /** The `id` of each child is this and its index. They have their parent's tenant. */
+  idPrefix: string;
+  /** How many there are. */
+  count: number;
+  /** How many are done. */
+  done: number;
+  /** How many have ended in another way. */
+  failed: number;
+}
+
+/** The job that has added a child. It has the child's tenant. */
+export interface JobParent {
+  /** Its queue. */
+  queue: string;
+  /** Its `id`, or else its entry. */
+  id: string;
 }
 
 /** An error of a handler. The broker keeps about 4 KiB of it. */
@@ -419,6 +477,9 @@ function createBaseJob(): Job {
     attempts: [],
     group: "",
     tenant: "",
+    waitsFor: "",
+    cells: [],
+    parent: undefined,
   };
 }
 
@@ -483,6 +544,15 @@ export const Job: MessageFns<Job> = {
     }
     if (message.tenant !== "") {
       writer.uint32(162).string(message.tenant);
+    }
+    if (message.waitsFor !== "") {
+      writer.uint32(170).string(message.waitsFor);
+    }
+    for (const v of message.cells) {
+      JobCell.encode(v!, writer.uint32(178).fork()).join();
+    }
+    if (message.parent !== undefined) {
+      JobParent.encode(message.parent, writer.uint32(186).fork()).join();
     }
     return writer;
   },
@@ -660,6 +730,30 @@ export const Job: MessageFns<Job> = {
             message.tenant = reader.string();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.waitsFor = reader.string();
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.cells.push(JobCell.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.parent = JobParent.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -712,6 +806,15 @@ export const Job: MessageFns<Job> = {
         : [],
       group: isSet(object.group) ? globalThis.String(object.group) : "",
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      waitsFor: isSet(object.waitsFor)
+        ? globalThis.String(object.waitsFor)
+        : isSet(object.waits_for)
+        ? globalThis.String(object.waits_for)
+        : "",
+      cells: globalThis.Array.isArray(object?.cells)
+        ? object.cells.map((e: any) => JobCell.fromJSON(e))
+        : [],
+      parent: isSet(object.parent) ? JobParent.fromJSON(object.parent) : undefined,
     };
   },
 
@@ -777,6 +880,15 @@ export const Job: MessageFns<Job> = {
     if (message.tenant !== "") {
       obj.tenant = message.tenant;
     }
+    if (message.waitsFor !== "") {
+      obj.waitsFor = message.waitsFor;
+    }
+    if (message.cells?.length) {
+      obj.cells = message.cells.map((e) => JobCell.toJSON(e));
+    }
+    if (message.parent !== undefined) {
+      obj.parent = JobParent.toJSON(message.parent);
+    }
     return obj;
   },
 
@@ -815,6 +927,464 @@ export const Job: MessageFns<Job> = {
     message.attempts = object.attempts?.map((e) => JobAttempt.fromPartial(e)) || [];
     message.group = object.group ?? "";
     message.tenant = object.tenant ?? "";
+    message.waitsFor = object.waitsFor ?? "";
+    message.cells = object.cells?.map((e) => JobCell.fromPartial(e)) || [];
+    message.parent = (object.parent !== undefined && object.parent !== null)
+      ? JobParent.fromPartial(object.parent)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseJobCell(): JobCell {
+  return {
+    name: "",
+    kind: "",
+    state: "",
+    value: undefined,
+    valueBytes: 0,
+    startTime: undefined,
+    dueTime: undefined,
+    endTime: undefined,
+    children: undefined,
+  };
+}
+
+export const JobCell: MessageFns<JobCell> = {
+  encode(message: JobCell, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.state !== "") {
+      writer.uint32(26).string(message.state);
+    }
+    if (message.value !== undefined) {
+      writer.uint32(34).bytes(message.value);
+    }
+    if (message.valueBytes !== 0) {
+      writer.uint32(40).uint32(message.valueBytes);
+    }
+    if (message.startTime !== undefined) {
+      Timestamp.encode(message.startTime, writer.uint32(50).fork()).join();
+    }
+    if (message.dueTime !== undefined) {
+      Timestamp.encode(message.dueTime, writer.uint32(58).fork()).join();
+    }
+    if (message.endTime !== undefined) {
+      Timestamp.encode(message.endTime, writer.uint32(66).fork()).join();
+    }
+    if (message.children !== undefined) {
+      ChildrenProgress.encode(message.children, writer.uint32(74).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobCell {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobCell();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.valueBytes = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.startTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.dueTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.endTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.children = ChildrenProgress.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobCell {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
+      state: isSet(object.state) ? globalThis.String(object.state) : "",
+      value: isSet(object.value) ? Buffer.from(bytesFromBase64(object.value)) : undefined,
+      valueBytes: isSet(object.valueBytes)
+        ? globalThis.Number(object.valueBytes)
+        : isSet(object.value_bytes)
+        ? globalThis.Number(object.value_bytes)
+        : 0,
+      startTime: isSet(object.startTime)
+        ? fromJsonTimestamp(object.startTime)
+        : isSet(object.start_time)
+        ? fromJsonTimestamp(object.start_time)
+        : undefined,
+      dueTime: isSet(object.dueTime)
+        ? fromJsonTimestamp(object.dueTime)
+        : isSet(object.due_time)
+        ? fromJsonTimestamp(object.due_time)
+        : undefined,
+      endTime: isSet(object.endTime)
+        ? fromJsonTimestamp(object.endTime)
+        : isSet(object.end_time)
+        ? fromJsonTimestamp(object.end_time)
+        : undefined,
+      children: isSet(object.children) ? ChildrenProgress.fromJSON(object.children) : undefined,
+    };
+  },
+
+  toJSON(message: JobCell): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.kind !== "") {
+      obj.kind = message.kind;
+    }
+    if (message.state !== "") {
+      obj.state = message.state;
+    }
+    if (message.value !== undefined) {
+      obj.value = base64FromBytes(message.value);
+    }
+    if (message.valueBytes !== 0) {
+      obj.valueBytes = Math.round(message.valueBytes);
+    }
+    if (message.startTime !== undefined) {
+      obj.startTime = fromTimestamp(message.startTime).toISOString();
+    }
+    if (message.dueTime !== undefined) {
+      obj.dueTime = fromTimestamp(message.dueTime).toISOString();
+    }
+    if (message.endTime !== undefined) {
+      obj.endTime = fromTimestamp(message.endTime).toISOString();
+    }
+    if (message.children !== undefined) {
+      obj.children = ChildrenProgress.toJSON(message.children);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobCell>): JobCell {
+    return JobCell.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobCell>): JobCell {
+    const message = createBaseJobCell();
+    message.name = object.name ?? "";
+    message.kind = object.kind ?? "";
+    message.state = object.state ?? "";
+    message.value = object.value ?? undefined;
+    message.valueBytes = object.valueBytes ?? 0;
+    message.startTime = (object.startTime !== undefined && object.startTime !== null)
+      ? Timestamp.fromPartial(object.startTime)
+      : undefined;
+    message.dueTime = (object.dueTime !== undefined && object.dueTime !== null)
+      ? Timestamp.fromPartial(object.dueTime)
+      : undefined;
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Timestamp.fromPartial(object.endTime)
+      : undefined;
+    message.children = (object.children !== undefined && object.children !== null)
+      ? ChildrenProgress.fromPartial(object.children)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseChildrenProgress(): ChildrenProgress {
+  return { queue: "", idPrefix: "", count: 0, done: 0, failed: 0 };
+}
+
+export const ChildrenProgress: MessageFns<ChildrenProgress> = {
+  encode(message: ChildrenProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.idPrefix !== "") {
+      writer.uint32(18).string(message.idPrefix);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint32(message.count);
+    }
+    if (message.done !== 0) {
+      writer.uint32(32).uint32(message.done);
+    }
+    if (message.failed !== 0) {
+      writer.uint32(40).uint32(message.failed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChildrenProgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChildrenProgress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.idPrefix = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.done = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.failed = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ChildrenProgress {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      idPrefix: isSet(object.idPrefix)
+        ? globalThis.String(object.idPrefix)
+        : isSet(object.id_prefix)
+        ? globalThis.String(object.id_prefix)
+        : "",
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
+      done: isSet(object.done) ? globalThis.Number(object.done) : 0,
+      failed: isSet(object.failed) ? globalThis.Number(object.failed) : 0,
+    };
+  },
+
+  toJSON(message: ChildrenProgress): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.idPrefix !== "") {
+      obj.idPrefix = message.idPrefix;
+    }
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
+    }
+    if (message.done !== 0) {
+      obj.done = Math.round(message.done);
+    }
+    if (message.failed !== 0) {
+      obj.failed = Math.round(message.failed);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ChildrenProgress>): ChildrenProgress {
+    return ChildrenProgress.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ChildrenProgress>): ChildrenProgress {
+    const message = createBaseChildrenProgress();
+    message.queue = object.queue ?? "";
+    message.idPrefix = object.idPrefix ?? "";
+    message.count = object.count ?? 0;
+    message.done = object.done ?? 0;
+    message.failed = object.failed ?? 0;
+    return message;
+  },
+};
+
+function createBaseJobParent(): JobParent {
+  return { queue: "", id: "" };
+}
+
+export const JobParent: MessageFns<JobParent> = {
+  encode(message: JobParent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobParent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobParent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobParent {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+    };
+  },
+
+  toJSON(message: JobParent): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.id !== "") {
+      obj.id = message.id;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobParent>): JobParent {
+    return JobParent.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobParent>): JobParent {
+    const message = createBaseJobParent();
+    message.queue = object.queue ?? "";
+    message.id = object.id ?? "";
     return message;
   },
 };

@@ -227,6 +227,26 @@ export interface JobServiceRemoveResponse {
   removed: boolean;
 }
 
+/** Request message for JobService.Signal. */
+export interface JobServiceSignalRequest {
+  /** The queue's name. */
+  queue: string;
+  /** An `id` or an entry; required. */
+  job:
+    | JobSelector
+    | undefined;
+  /** The signal's name, of 1 to 256 bytes. */
+  name: string;
+  /** JSON of at most 1 MiB, or nothing. */
+  value: Buffer;
+}
+
+/** Response message for JobService.Signal. */
+export interface JobServiceSignalResponse {
+  /** `accepted`: the job has this value. `duplicate`: it keeps another one that came first. `late`: its wait has timed out. */
+  outcome: string;
+}
+
 /** Request message for JobService.Configure. */
 export interface JobServiceConfigureRequest {
   /** The queue's name. */
@@ -1975,6 +1995,190 @@ export const JobServiceRemoveResponse: MessageFns<JobServiceRemoveResponse> = {
   fromPartial(object: DeepPartial<JobServiceRemoveResponse>): JobServiceRemoveResponse {
     const message = createBaseJobServiceRemoveResponse();
     message.removed = object.removed ?? false;
+    return message;
+  },
+};
+
+function createBaseJobServiceSignalRequest(): JobServiceSignalRequest {
+  return { queue: "", job: undefined, name: "", value: Buffer.alloc(0) };
+}
+
+export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
+  encode(message: JobServiceSignalRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    if (message.job !== undefined) {
+      JobSelector.encode(message.job, writer.uint32(18).fork()).join();
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    if (message.value.length !== 0) {
+      writer.uint32(34).bytes(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceSignalRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceSignalRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.job = JobSelector.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceSignalRequest {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      job: isSet(object.job) ? JobSelector.fromJSON(object.job) : undefined,
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      value: isSet(object.value) ? Buffer.from(bytesFromBase64(object.value)) : Buffer.alloc(0),
+    };
+  },
+
+  toJSON(message: JobServiceSignalRequest): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.job !== undefined) {
+      obj.job = JobSelector.toJSON(message.job);
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.value.length !== 0) {
+      obj.value = base64FromBytes(message.value);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceSignalRequest>): JobServiceSignalRequest {
+    return JobServiceSignalRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceSignalRequest>): JobServiceSignalRequest {
+    const message = createBaseJobServiceSignalRequest();
+    message.queue = object.queue ?? "";
+    message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
+    message.name = object.name ?? "";
+    message.value = object.value ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseJobServiceSignalResponse(): JobServiceSignalResponse {
+  return { outcome: "" };
+}
+
+export const JobServiceSignalResponse: MessageFns<JobServiceSignalResponse> = {
+  encode(message: JobServiceSignalResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.outcome !== "") {
+      writer.uint32(10).string(message.outcome);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobServiceSignalResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobServiceSignalResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.outcome = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): JobServiceSignalResponse {
+    return { outcome: isSet(object.outcome) ? globalThis.String(object.outcome) : "" };
+  },
+
+  toJSON(message: JobServiceSignalResponse): unknown {
+    const obj: any = {};
+    if (message.outcome !== "") {
+      obj.outcome = message.outcome;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<JobServiceSignalResponse>): JobServiceSignalResponse {
+    return JobServiceSignalResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<JobServiceSignalResponse>): JobServiceSignalResponse {
+    const message = createBaseJobServiceSignalResponse();
+    message.outcome = object.outcome ?? "";
     return message;
   },
 };
@@ -4414,6 +4618,21 @@ export const JobServiceService = {
       Buffer.from(JobServiceRemoveResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): JobServiceRemoveResponse => JobServiceRemoveResponse.decode(value),
   },
+  /**
+   * Gives a job the value that it waits for, or will wait for (XJOB SIGNAL). It needs cluster version 16, and is safe to
+   * repeat. For a job that is unknown or done it fails with the reason NO_SUCH_JOB.
+   */
+  signal: {
+    path: "/slotcast.v1.JobService/Signal" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: JobServiceSignalRequest): Buffer =>
+      Buffer.from(JobServiceSignalRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): JobServiceSignalRequest => JobServiceSignalRequest.decode(value),
+    responseSerialize: (value: JobServiceSignalResponse): Buffer =>
+      Buffer.from(JobServiceSignalResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): JobServiceSignalResponse => JobServiceSignalResponse.decode(value),
+  },
   /** Stores settings that the defaults of workers leave alone. It creates the queue, and is safe to repeat. */
   configure: {
     path: "/slotcast.v1.JobService/Configure" as const,
@@ -4586,6 +4805,11 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<JobServiceRetryRequest, JobServiceRetryResponse>;
   /** Deletes a job or a schedule, and frees the job's `id` (XJOB REMOVE). A running job is cancelled. */
   remove: handleUnaryCall<JobServiceRemoveRequest, JobServiceRemoveResponse>;
+  /**
+   * Gives a job the value that it waits for, or will wait for (XJOB SIGNAL). It needs cluster version 16, and is safe to
+   * repeat. For a job that is unknown or done it fails with the reason NO_SUCH_JOB.
+   */
+  signal: handleUnaryCall<JobServiceSignalRequest, JobServiceSignalResponse>;
   /** Stores settings that the defaults of workers leave alone. It creates the queue, and is safe to repeat. */
   configure: handleUnaryCall<JobServiceConfigureRequest, JobServiceConfigureResponse>;
   /**
@@ -4745,6 +4969,25 @@ export interface JobServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: JobServiceRemoveResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Gives a job the value that it waits for, or will wait for (XJOB SIGNAL). It needs cluster version 16, and is safe to
+   * repeat. For a job that is unknown or done it fails with the reason NO_SUCH_JOB.
+   */
+  signal(
+    request: JobServiceSignalRequest,
+    callback: (error: ServiceError | null, response: JobServiceSignalResponse) => void,
+  ): ClientUnaryCall;
+  signal(
+    request: JobServiceSignalRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: JobServiceSignalResponse) => void,
+  ): ClientUnaryCall;
+  signal(
+    request: JobServiceSignalRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: JobServiceSignalResponse) => void,
   ): ClientUnaryCall;
   /** Stores settings that the defaults of workers leave alone. It creates the queue, and is safe to repeat. */
   configure(
@@ -4938,6 +5181,14 @@ export const JobServiceClient = makeGenericClientConstructor(
   service: typeof JobServiceService;
   serviceName: string;
 };
+
+function bytesFromBase64(b64: string): Uint8Array {
+  return Uint8Array.from(globalThis.Buffer.from(b64, "base64"));
+}
+
+function base64FromBytes(arr: Uint8Array): string {
+  return globalThis.Buffer.from(arr).toString("base64");
+}
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 

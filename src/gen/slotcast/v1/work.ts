@@ -7,7 +7,8 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Duration } from "../../google/protobuf/duration.ts";
-import { JobFailure, QueueSettings } from "./job.ts";
+import { JobFailure, NewJob, QueueSettings } from "./job.ts";
+import { Error } from "./reply.ts";
 import { Field, PackedFields } from "./stream.ts";
 
 export const protobufPackage = "slotcast.v1";
@@ -32,6 +33,8 @@ export interface JobServiceWorkRequest {
   started: JobStart[];
   /** A short form of `outcomes` for jobs of a series that are `done`. */
   done: TokenSeries[];
+  /** Requests of running handlers. A new call repeats those that have no whole answer yet. */
+  cells: CellRequest[];
 }
 
 /** The worker and its queues. */
@@ -80,6 +83,8 @@ export interface WorkOpen {
   takesSeries: boolean;
   /** With `takes_series`: a series may also have jobs with an `id` or a time limit. */
   takesFullSeries: boolean;
+  /** The worker can send `cells`. Without this it gets no job that has a journal. */
+  takesCells: boolean;
 }
 
 /** The tokens of consecutive jobs of one series. */
@@ -132,6 +137,9 @@ export interface JobOutcome {
      * that was given up at a cancellation or a shutdown.
      */
     { $case: "released"; value: Duration }
+    | //
+    /** A request has got the answer `park`. Send this however the handler has ended. */
+    { $case: "parked"; value: ParkedJob }
     | undefined;
   /** With `failed` or `rejected`: the handler's error. The node cuts it to size, and drops it below cluster version 15. */
   failure?: JobFailure | undefined;
@@ -157,6 +165,10 @@ export interface JobServiceWorkResponse {
   partitions: number[];
   /** A short form of `confirmed`. It only names jobs that the worker has reported in `done`. */
   confirmedSeries: TokenSeries[];
+  /** The answers to `cells`, in any order. */
+  cells: CellAnswer[];
+  /** Set in the first frame for a worker that `takes_cells`. An older node does not set it, and would never answer. */
+  servesCells: boolean;
 }
 
 /** One attempt of a job. */
@@ -209,8 +221,117 @@ export interface JobCancellation {
   reason: string;
 }
 
+/** Asks for one cell of a job's journal (docs/steps.md). It needs cluster version 16. */
+export interface CellRequest {
+  /** The job's token. */
+  token: string;
+  /** Numbers the handler's calls within this attempt, and comes back in the answer. Both requests of a step have the same. */
+  call: number;
+  /** The cell's name, of 1 to 256 bytes. An attempt may use it in only one call. */
+  name: string;
+  /** Required. */
+  kind:
+    | //
+    /** Asks whether the step has a result. The answer is `value`, or `empty` if its function must run. */
+    { $case: "step"; value: boolean }
+    | //
+    /** The function has returned this JSON of at most 1 MiB, or nothing. The answer is the `value` that is stored. */
+    { $case: "result"; value: Buffer }
+    | //
+    /** Sleeps for this time from the first request on. The answer is `empty` once it is over. */
+    { $case: "sleep"; value: Duration }
+    | //
+    /** Waits for the signal with the cell's name. The answer is its `value`, or `empty` after the timeout. */
+    { $case: "signal"; value: SignalWait }
+    | //
+    /** Adds children once, and waits until all have ended. The answer is `children`. */
+    { $case: "children"; value: NewChildren }
+    | undefined;
+}
+
+/** A wait for a signal. */
+export interface SignalWait {
+  /** It counts from the first request. If unset, there is no limit. */
+  timeout: Duration | undefined;
+}
+
+/** The children of one call. */
+export interface NewChildren {
+  /** Their queue. */
+  queue: string;
+  /**
+   * At most 10,000 jobs, of 30 MiB together. They cannot have `id`, `every`, `unique`, `replace` or `tenant`: the broker
+   * names them, keeps their results, and gives them the tenant of their parent.
+   */
+  jobs: NewJob[];
+  /** Children that have not ended this long after the first request are removed. If unset, there is no limit. */
+  timeout:
+    | Duration
+    | undefined;
+  /** As in Configure. */
+  partitions?: number | undefined;
+}
+
+/** The answer to a CellRequest. */
+export interface CellAnswer {
+  /** The job's token. */
+  token: string;
+  /** As in the request. */
+  call: number;
+  /** One of these is set. */
+  answer:
+    | //
+    /** The step's result or the signal's value: JSON, or nothing. */
+    { $case: "value"; value: Buffer }
+    | //
+    /** The step has no result yet, the sleep is over, or no signal has come in time. */
+    { $case: "empty"; value: boolean }
+    | //
+    /** Any request may get this. Stop the handler, let its running steps end, and send the outcome `parked`. */
+    { $case: "park"; value: boolean }
+    | //
+    /** All children have ended. */
+    { $case: "children"; value: ChildOutcomes }
+    | //
+    /** The call has failed, and the handler gets this error. */
+    { $case: "error"; value: Error }
+    | undefined;
+  /** With `error`: another attempt would fail too, so reject the job unless the handler catches the error. */
+  permanent: boolean;
+}
+
+/** A part of the outcomes of one call's children, in the order of the request. */
+export interface ChildOutcomes {
+  /** The index of the first one. After a new call it begins at 0 again. */
+  first: number;
+  /** The outcomes. */
+  outcomes: ChildOutcome[];
+  /** Further parts follow. */
+  more: boolean;
+  /** In the last part, if a child has failed: the message of the permanent error that the handler gets. */
+  failure: string;
+}
+
+/** How a child has ended. */
+export interface ChildOutcome {
+  /** `done`, `dead`, `removed`, `lost` or `timeout`. */
+  state: string;
+  /** If it is done: its result as JSON, or nothing. */
+  result: Buffer;
+  /** Otherwise: the reason. */
+  error: string;
+  /** The `id` that it has in its queue. */
+  id: string;
+}
+
+/** A job that waits without a worker. It runs again when one of the cells is complete. */
+export interface ParkedJob {
+  /** The names of the cells that have got the answer `park`. */
+  cells: string[];
+}
+
 function createBaseJobServiceWorkRequest(): JobServiceWorkRequest {
-  return { open: undefined, running: [], progress: [], outcomes: [], drain: false, started: [], done: [] };
+  return { open: undefined, running: [], progress: [], outcomes: [], drain: false, started: [], done: [], cells: [] };
 }
 
 export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
@@ -235,6 +356,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     }
     for (const v of message.done) {
       TokenSeries.encode(v!, writer.uint32(58).fork()).join();
+    }
+    for (const v of message.cells) {
+      CellRequest.encode(v!, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -308,6 +432,14 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
             message.done.push(TokenSeries.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.cells.push(CellRequest.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -333,6 +465,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
       drain: isSet(object.drain) ? globalThis.Boolean(object.drain) : false,
       started: globalThis.Array.isArray(object?.started) ? object.started.map((e: any) => JobStart.fromJSON(e)) : [],
       done: globalThis.Array.isArray(object?.done) ? object.done.map((e: any) => TokenSeries.fromJSON(e)) : [],
+      cells: globalThis.Array.isArray(object?.cells) ? object.cells.map((e: any) => CellRequest.fromJSON(e)) : [],
     };
   },
 
@@ -359,6 +492,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     if (message.done?.length) {
       obj.done = message.done.map((e) => TokenSeries.toJSON(e));
     }
+    if (message.cells?.length) {
+      obj.cells = message.cells.map((e) => CellRequest.toJSON(e));
+    }
     return obj;
   },
 
@@ -374,6 +510,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     message.drain = object.drain ?? false;
     message.started = object.started?.map((e) => JobStart.fromPartial(e)) || [];
     message.done = object.done?.map((e) => TokenSeries.fromPartial(e)) || [];
+    message.cells = object.cells?.map((e) => CellRequest.fromPartial(e)) || [];
     return message;
   },
 };
@@ -393,6 +530,7 @@ function createBaseWorkOpen(): WorkOpen {
     reportsStarts: false,
     takesSeries: false,
     takesFullSeries: false,
+    takesCells: false,
   };
 }
 
@@ -440,6 +578,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     if (message.takesFullSeries !== false) {
       writer.uint32(104).bool(message.takesFullSeries);
+    }
+    if (message.takesCells !== false) {
+      writer.uint32(112).bool(message.takesCells);
     }
     return writer;
   },
@@ -571,6 +712,14 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.takesFullSeries = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.takesCells = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -611,6 +760,11 @@ export const WorkOpen: MessageFns<WorkOpen> = {
         ? globalThis.Boolean(object.takesFullSeries)
         : isSet(object.takes_full_series)
         ? globalThis.Boolean(object.takes_full_series)
+        : false,
+      takesCells: isSet(object.takesCells)
+        ? globalThis.Boolean(object.takesCells)
+        : isSet(object.takes_cells)
+        ? globalThis.Boolean(object.takes_cells)
         : false,
     };
   },
@@ -656,6 +810,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.takesFullSeries !== false) {
       obj.takesFullSeries = message.takesFullSeries;
     }
+    if (message.takesCells !== false) {
+      obj.takesCells = message.takesCells;
+    }
     return obj;
   },
 
@@ -679,6 +836,7 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     message.reportsStarts = object.reportsStarts ?? false;
     message.takesSeries = object.takesSeries ?? false;
     message.takesFullSeries = object.takesFullSeries ?? false;
+    message.takesCells = object.takesCells ?? false;
     return message;
   },
 };
@@ -981,6 +1139,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
       case "released":
         Duration.encode(message.outcome.value, writer.uint32(50).fork()).join();
         break;
+      case "parked":
+        ParkedJob.encode(message.outcome.value, writer.uint32(66).fork()).join();
+        break;
     }
     if (message.failure !== undefined) {
       JobFailure.encode(message.failure, writer.uint32(58).fork()).join();
@@ -1049,6 +1210,14 @@ export const JobOutcome: MessageFns<JobOutcome> = {
             message.outcome = { $case: "released", value: Duration.decode(reader, reader.uint32()) };
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.outcome = { $case: "parked", value: ParkedJob.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 7: {
             if (tag !== 58) {
               break;
@@ -1084,6 +1253,8 @@ export const JobOutcome: MessageFns<JobOutcome> = {
         ? { $case: "rejected", value: globalThis.String(object.rejected) }
         : isSet(object.released)
         ? { $case: "released", value: Duration.fromJSON(object.released) }
+        : isSet(object.parked)
+        ? { $case: "parked", value: ParkedJob.fromJSON(object.parked) }
         : undefined,
       failure: isSet(object.failure) ? JobFailure.fromJSON(object.failure) : undefined,
     };
@@ -1104,6 +1275,8 @@ export const JobOutcome: MessageFns<JobOutcome> = {
       obj.rejected = message.outcome.value;
     } else if (message.outcome?.$case === "released") {
       obj.released = Duration.toJSON(message.outcome.value);
+    } else if (message.outcome?.$case === "parked") {
+      obj.parked = ParkedJob.toJSON(message.outcome.value);
     }
     if (message.failure !== undefined) {
       obj.failure = JobFailure.toJSON(message.failure);
@@ -1148,6 +1321,12 @@ export const JobOutcome: MessageFns<JobOutcome> = {
         }
         break;
       }
+      case "parked": {
+        if (object.outcome?.value !== undefined && object.outcome?.value !== null) {
+          message.outcome = { $case: "parked", value: ParkedJob.fromPartial(object.outcome.value) };
+        }
+        break;
+      }
     }
     message.failure = (object.failure !== undefined && object.failure !== null)
       ? JobFailure.fromPartial(object.failure)
@@ -1166,6 +1345,8 @@ function createBaseJobServiceWorkResponse(): JobServiceWorkResponse {
     warnings: [],
     partitions: [],
     confirmedSeries: [],
+    cells: [],
+    servesCells: false,
   };
 }
 
@@ -1198,6 +1379,12 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     }
     for (const v of message.confirmedSeries) {
       TokenSeries.encode(v!, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.cells) {
+      CellAnswer.encode(v!, writer.uint32(74).fork()).join();
+    }
+    if (message.servesCells !== false) {
+      writer.uint32(80).bool(message.servesCells);
     }
     return writer;
   },
@@ -1289,6 +1476,22 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
             message.confirmedSeries.push(TokenSeries.decode(reader, reader.uint32()));
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.cells.push(CellAnswer.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.servesCells = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1321,6 +1524,14 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
         : globalThis.Array.isArray(object?.confirmed_series)
         ? object.confirmed_series.map((e: any) => TokenSeries.fromJSON(e))
         : [],
+      cells: globalThis.Array.isArray(object?.cells)
+        ? object.cells.map((e: any) => CellAnswer.fromJSON(e))
+        : [],
+      servesCells: isSet(object.servesCells)
+        ? globalThis.Boolean(object.servesCells)
+        : isSet(object.serves_cells)
+        ? globalThis.Boolean(object.serves_cells)
+        : false,
     };
   },
 
@@ -1350,6 +1561,12 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     if (message.confirmedSeries?.length) {
       obj.confirmedSeries = message.confirmedSeries.map((e) => TokenSeries.toJSON(e));
     }
+    if (message.cells?.length) {
+      obj.cells = message.cells.map((e) => CellAnswer.toJSON(e));
+    }
+    if (message.servesCells !== false) {
+      obj.servesCells = message.servesCells;
+    }
     return obj;
   },
 
@@ -1366,6 +1583,8 @@ export const JobServiceWorkResponse: MessageFns<JobServiceWorkResponse> = {
     message.warnings = object.warnings?.map((e) => e) || [];
     message.partitions = object.partitions?.map((e) => e) || [];
     message.confirmedSeries = object.confirmedSeries?.map((e) => TokenSeries.fromPartial(e)) || [];
+    message.cells = object.cells?.map((e) => CellAnswer.fromPartial(e)) || [];
+    message.servesCells = object.servesCells ?? false;
     return message;
   },
 };
@@ -1717,6 +1936,921 @@ export const JobCancellation: MessageFns<JobCancellation> = {
     const message = createBaseJobCancellation();
     message.token = object.token ?? "";
     message.reason = object.reason ?? "";
+    return message;
+  },
+};
+
+function createBaseCellRequest(): CellRequest {
+  return { token: "", call: 0, name: "", kind: undefined };
+}
+
+export const CellRequest: MessageFns<CellRequest> = {
+  encode(message: CellRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.call !== 0) {
+      writer.uint32(16).uint32(message.call);
+    }
+    if (message.name !== "") {
+      writer.uint32(26).string(message.name);
+    }
+    switch (message.kind?.$case) {
+      case "step":
+        writer.uint32(32).bool(message.kind.value);
+        break;
+      case "result":
+        writer.uint32(42).bytes(message.kind.value);
+        break;
+      case "sleep":
+        Duration.encode(message.kind.value, writer.uint32(50).fork()).join();
+        break;
+      case "signal":
+        SignalWait.encode(message.kind.value, writer.uint32(58).fork()).join();
+        break;
+      case "children":
+        NewChildren.encode(message.kind.value, writer.uint32(66).fork()).join();
+        break;
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CellRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCellRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.call = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.kind = { $case: "step", value: reader.bool() };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.kind = { $case: "result", value: Buffer.from(reader.bytes()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.kind = { $case: "sleep", value: Duration.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.kind = { $case: "signal", value: SignalWait.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.kind = { $case: "children", value: NewChildren.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CellRequest {
+    return {
+      token: isSet(object.token) ? globalThis.String(object.token) : "",
+      call: isSet(object.call) ? globalThis.Number(object.call) : 0,
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      kind: isSet(object.step)
+        ? { $case: "step", value: globalThis.Boolean(object.step) }
+        : isSet(object.result)
+        ? { $case: "result", value: Buffer.from(bytesFromBase64(object.result)) }
+        : isSet(object.sleep)
+        ? { $case: "sleep", value: Duration.fromJSON(object.sleep) }
+        : isSet(object.signal)
+        ? { $case: "signal", value: SignalWait.fromJSON(object.signal) }
+        : isSet(object.children)
+        ? { $case: "children", value: NewChildren.fromJSON(object.children) }
+        : undefined,
+    };
+  },
+
+  toJSON(message: CellRequest): unknown {
+    const obj: any = {};
+    if (message.token !== "") {
+      obj.token = message.token;
+    }
+    if (message.call !== 0) {
+      obj.call = Math.round(message.call);
+    }
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.kind?.$case === "step") {
+      obj.step = message.kind.value;
+    } else if (message.kind?.$case === "result") {
+      obj.result = base64FromBytes(message.kind.value);
+    } else if (message.kind?.$case === "sleep") {
+      obj.sleep = Duration.toJSON(message.kind.value);
+    } else if (message.kind?.$case === "signal") {
+      obj.signal = SignalWait.toJSON(message.kind.value);
+    } else if (message.kind?.$case === "children") {
+      obj.children = NewChildren.toJSON(message.kind.value);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CellRequest>): CellRequest {
+    return CellRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CellRequest>): CellRequest {
+    const message = createBaseCellRequest();
+    message.token = object.token ?? "";
+    message.call = object.call ?? 0;
+    message.name = object.name ?? "";
+    switch (object.kind?.$case) {
+      case "step": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "step", value: object.kind.value };
+        }
+        break;
+      }
+      case "result": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "result", value: object.kind.value };
+        }
+        break;
+      }
+      case "sleep": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "sleep", value: Duration.fromPartial(object.kind.value) };
+        }
+        break;
+      }
+      case "signal": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "signal", value: SignalWait.fromPartial(object.kind.value) };
+        }
+        break;
+      }
+      case "children": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "children", value: NewChildren.fromPartial(object.kind.value) };
+        }
+        break;
+      }
+    }
+    return message;
+  },
+};
+
+function createBaseSignalWait(): SignalWait {
+  return { timeout: undefined };
+}
+
+export const SignalWait: MessageFns<SignalWait> = {
+  encode(message: SignalWait, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SignalWait {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSignalWait();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SignalWait {
+    return { timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined };
+  },
+
+  toJSON(message: SignalWait): unknown {
+    const obj: any = {};
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<SignalWait>): SignalWait {
+    return SignalWait.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SignalWait>): SignalWait {
+    const message = createBaseSignalWait();
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNewChildren(): NewChildren {
+  return { queue: "", jobs: [], timeout: undefined, partitions: undefined };
+}
+
+export const NewChildren: MessageFns<NewChildren> = {
+  encode(message: NewChildren, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.queue !== "") {
+      writer.uint32(10).string(message.queue);
+    }
+    for (const v of message.jobs) {
+      NewJob.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(26).fork()).join();
+    }
+    if (message.partitions !== undefined) {
+      writer.uint32(32).uint32(message.partitions);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NewChildren {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNewChildren();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.queue = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.jobs.push(NewJob.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.timeout = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.partitions = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): NewChildren {
+    return {
+      queue: isSet(object.queue) ? globalThis.String(object.queue) : "",
+      jobs: globalThis.Array.isArray(object?.jobs) ? object.jobs.map((e: any) => NewJob.fromJSON(e)) : [],
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
+      partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
+    };
+  },
+
+  toJSON(message: NewChildren): unknown {
+    const obj: any = {};
+    if (message.queue !== "") {
+      obj.queue = message.queue;
+    }
+    if (message.jobs?.length) {
+      obj.jobs = message.jobs.map((e) => NewJob.toJSON(e));
+    }
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
+    }
+    if (message.partitions !== undefined) {
+      obj.partitions = Math.round(message.partitions);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<NewChildren>): NewChildren {
+    return NewChildren.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NewChildren>): NewChildren {
+    const message = createBaseNewChildren();
+    message.queue = object.queue ?? "";
+    message.jobs = object.jobs?.map((e) => NewJob.fromPartial(e)) || [];
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
+      : undefined;
+    message.partitions = object.partitions ?? undefined;
+    return message;
+  },
+};
+
+function createBaseCellAnswer(): CellAnswer {
+  return { token: "", call: 0, answer: undefined, permanent: false };
+}
+
+export const CellAnswer: MessageFns<CellAnswer> = {
+  encode(message: CellAnswer, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.call !== 0) {
+      writer.uint32(16).uint32(message.call);
+    }
+    switch (message.answer?.$case) {
+      case "value":
+        writer.uint32(26).bytes(message.answer.value);
+        break;
+      case "empty":
+        writer.uint32(32).bool(message.answer.value);
+        break;
+      case "park":
+        writer.uint32(40).bool(message.answer.value);
+        break;
+      case "children":
+        ChildOutcomes.encode(message.answer.value, writer.uint32(50).fork()).join();
+        break;
+      case "error":
+        Error.encode(message.answer.value, writer.uint32(58).fork()).join();
+        break;
+    }
+    if (message.permanent !== false) {
+      writer.uint32(64).bool(message.permanent);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CellAnswer {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCellAnswer();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.call = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.answer = { $case: "value", value: Buffer.from(reader.bytes()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.answer = { $case: "empty", value: reader.bool() };
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.answer = { $case: "park", value: reader.bool() };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.answer = { $case: "children", value: ChildOutcomes.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.answer = { $case: "error", value: Error.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.permanent = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CellAnswer {
+    return {
+      token: isSet(object.token) ? globalThis.String(object.token) : "",
+      call: isSet(object.call) ? globalThis.Number(object.call) : 0,
+      answer: isSet(object.value)
+        ? { $case: "value", value: Buffer.from(bytesFromBase64(object.value)) }
+        : isSet(object.empty)
+        ? { $case: "empty", value: globalThis.Boolean(object.empty) }
+        : isSet(object.park)
+        ? { $case: "park", value: globalThis.Boolean(object.park) }
+        : isSet(object.children)
+        ? { $case: "children", value: ChildOutcomes.fromJSON(object.children) }
+        : isSet(object.error)
+        ? { $case: "error", value: Error.fromJSON(object.error) }
+        : undefined,
+      permanent: isSet(object.permanent) ? globalThis.Boolean(object.permanent) : false,
+    };
+  },
+
+  toJSON(message: CellAnswer): unknown {
+    const obj: any = {};
+    if (message.token !== "") {
+      obj.token = message.token;
+    }
+    if (message.call !== 0) {
+      obj.call = Math.round(message.call);
+    }
+    if (message.answer?.$case === "value") {
+      obj.value = base64FromBytes(message.answer.value);
+    } else if (message.answer?.$case === "empty") {
+      obj.empty = message.answer.value;
+    } else if (message.answer?.$case === "park") {
+      obj.park = message.answer.value;
+    } else if (message.answer?.$case === "children") {
+      obj.children = ChildOutcomes.toJSON(message.answer.value);
+    } else if (message.answer?.$case === "error") {
+      obj.error = Error.toJSON(message.answer.value);
+    }
+    if (message.permanent !== false) {
+      obj.permanent = message.permanent;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CellAnswer>): CellAnswer {
+    return CellAnswer.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CellAnswer>): CellAnswer {
+    const message = createBaseCellAnswer();
+    message.token = object.token ?? "";
+    message.call = object.call ?? 0;
+    switch (object.answer?.$case) {
+      case "value": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "value", value: object.answer.value };
+        }
+        break;
+      }
+      case "empty": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "empty", value: object.answer.value };
+        }
+        break;
+      }
+      case "park": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "park", value: object.answer.value };
+        }
+        break;
+      }
+      case "children": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "children", value: ChildOutcomes.fromPartial(object.answer.value) };
+        }
+        break;
+      }
+      case "error": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "error", value: Error.fromPartial(object.answer.value) };
+        }
+        break;
+      }
+    }
+    message.permanent = object.permanent ?? false;
+    return message;
+  },
+};
+
+function createBaseChildOutcomes(): ChildOutcomes {
+  return { first: 0, outcomes: [], more: false, failure: "" };
+}
+
+export const ChildOutcomes: MessageFns<ChildOutcomes> = {
+  encode(message: ChildOutcomes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.first !== 0) {
+      writer.uint32(8).uint32(message.first);
+    }
+    for (const v of message.outcomes) {
+      ChildOutcome.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.more !== false) {
+      writer.uint32(24).bool(message.more);
+    }
+    if (message.failure !== "") {
+      writer.uint32(34).string(message.failure);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChildOutcomes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChildOutcomes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.first = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.outcomes.push(ChildOutcome.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.more = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ChildOutcomes {
+    return {
+      first: isSet(object.first) ? globalThis.Number(object.first) : 0,
+      outcomes: globalThis.Array.isArray(object?.outcomes)
+        ? object.outcomes.map((e: any) => ChildOutcome.fromJSON(e))
+        : [],
+      more: isSet(object.more) ? globalThis.Boolean(object.more) : false,
+      failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
+    };
+  },
+
+  toJSON(message: ChildOutcomes): unknown {
+    const obj: any = {};
+    if (message.first !== 0) {
+      obj.first = Math.round(message.first);
+    }
+    if (message.outcomes?.length) {
+      obj.outcomes = message.outcomes.map((e) => ChildOutcome.toJSON(e));
+    }
+    if (message.more !== false) {
+      obj.more = message.more;
+    }
+    if (message.failure !== "") {
+      obj.failure = message.failure;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ChildOutcomes>): ChildOutcomes {
+    return ChildOutcomes.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ChildOutcomes>): ChildOutcomes {
+    const message = createBaseChildOutcomes();
+    message.first = object.first ?? 0;
+    message.outcomes = object.outcomes?.map((e) => ChildOutcome.fromPartial(e)) || [];
+    message.more = object.more ?? false;
+    message.failure = object.failure ?? "";
+    return message;
+  },
+};
+
+function createBaseChildOutcome(): ChildOutcome {
+  return { state: "", result: Buffer.alloc(0), error: "", id: "" };
+}
+
+export const ChildOutcome: MessageFns<ChildOutcome> = {
+  encode(message: ChildOutcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== "") {
+      writer.uint32(10).string(message.state);
+    }
+    if (message.result.length !== 0) {
+      writer.uint32(18).bytes(message.result);
+    }
+    if (message.error !== "") {
+      writer.uint32(26).string(message.error);
+    }
+    if (message.id !== "") {
+      writer.uint32(34).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChildOutcome {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChildOutcome();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.result = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ChildOutcome {
+    return {
+      state: isSet(object.state) ? globalThis.String(object.state) : "",
+      result: isSet(object.result) ? Buffer.from(bytesFromBase64(object.result)) : Buffer.alloc(0),
+      error: isSet(object.error) ? globalThis.String(object.error) : "",
+      id: isSet(object.id) ? globalThis.String(object.id) : "",
+    };
+  },
+
+  toJSON(message: ChildOutcome): unknown {
+    const obj: any = {};
+    if (message.state !== "") {
+      obj.state = message.state;
+    }
+    if (message.result.length !== 0) {
+      obj.result = base64FromBytes(message.result);
+    }
+    if (message.error !== "") {
+      obj.error = message.error;
+    }
+    if (message.id !== "") {
+      obj.id = message.id;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ChildOutcome>): ChildOutcome {
+    return ChildOutcome.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ChildOutcome>): ChildOutcome {
+    const message = createBaseChildOutcome();
+    message.state = object.state ?? "";
+    message.result = object.result ?? Buffer.alloc(0);
+    message.error = object.error ?? "";
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseParkedJob(): ParkedJob {
+  return { cells: [] };
+}
+
+export const ParkedJob: MessageFns<ParkedJob> = {
+  encode(message: ParkedJob, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.cells) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ParkedJob {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseParkedJob();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cells.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): ParkedJob {
+    return { cells: globalThis.Array.isArray(object?.cells) ? object.cells.map((e: any) => globalThis.String(e)) : [] };
+  },
+
+  toJSON(message: ParkedJob): unknown {
+    const obj: any = {};
+    if (message.cells?.length) {
+      obj.cells = message.cells;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<ParkedJob>): ParkedJob {
+    return ParkedJob.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ParkedJob>): ParkedJob {
+    const message = createBaseParkedJob();
+    message.cells = object.cells?.map((e) => e) || [];
     return message;
   },
 };
