@@ -58,9 +58,9 @@ export function optionsIn(proto: string): Row[] {
   })
 }
 
-/** The broker adds `@from` and `@first` to a job that passes through a backlog. */
+/** The broker adds `@from` and `@first` to a job that passes through a backlog, and `@parent` to a child. */
 export function ownFieldsOf(rows: readonly Row[]): string[] {
-  return ['data', ...rows.map(({ field }) => field), '@from', '@first', 'id-request']
+  return ['data', ...rows.map(({ field }) => field), '@from', '@first', '@parent', 'id-request']
 }
 
 /** A comment on a property, whose lines have at most 120 columns. */

@@ -79,6 +79,8 @@ import { Tracking } from './tracking/tracking.ts'
 
 /** Larger commands count among the bytes that the node keeps for clients, until they are answered. */
 const SMALL_COMMAND_BYTES = 1024
+/** What logs show as the client of a node's own commands. Protected mode takes it for a local one. */
+const NODE_ADDRESS = '127.0.0.1:0'
 /** Memory for an argument of a large command beside its bytes, roughly. */
 const ARGUMENT_BYTES = 32
 
@@ -243,18 +245,22 @@ export class Broker {
 
   #makeJobs(ports: BrokerPorts, audit: Audit): JobService {
     const { faults, forwarder } = this
-    return new JobService({
-      ...ports,
-      faults,
-      forwarder,
-      managedGroup: this.managedGroup.bind(this),
-      audit: audit.changed.bind(audit),
-      ownerOf: slot => this.#router.ownerOf(slot),
-      denial: ({ account, address }, words) =>
-        this.access.refusal(account, words, `addr=${address}`),
-      allows: ({ account }, words) => this.access.allows(account, words),
-      localValue: (key, database) => this.#keyspaceOf(key, database)?.inspect(key) ?? null,
-    })
+    const node = { account: this.#users.node, address: NODE_ADDRESS }
+    return new JobService(
+      {
+        ...ports,
+        faults,
+        forwarder,
+        managedGroup: this.managedGroup.bind(this),
+        audit: audit.changed.bind(audit),
+        ownerOf: slot => this.#router.ownerOf(slot),
+        denial: ({ account, address }, words) =>
+          this.access.refusal(account, words, `addr=${address}`),
+        allows: ({ account }, words) => this.access.allows(account, words),
+        localValue: (key, database) => this.#keyspaceOf(key, database)?.inspect(key) ?? null,
+      },
+      node,
+    )
   }
 
   #makeNoSlots(ports: BrokerPorts, sessions: ReadonlyMap<number, Session>): NoSlots | null {

@@ -68,6 +68,7 @@ export class Machine implements MachineEnv, AlarmEnv {
   counters: DeliveryCounters | null = null
   popListener: MachineEnv['popListener'] = null
   calendar: Calendar | null = null
+  onLetters: AlarmEnv['onLetters'] = null
   scriptPorts: ScriptPorts | null = null
   isFull: () => boolean = () => false
   grants: Grants | null = null

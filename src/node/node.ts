@@ -327,6 +327,8 @@ export class Node {
       prepare: (machine, shard) => {
         machine.counters = counters
         machine.calendar = calendar
+        machine.onLetters = (database, queue, routes) =>
+          this.broker.jobs.courier.noteLetters(database, queue, routes)
         machine.scriptPorts = this.broker.scriptPorts
         this.#memory.bound(machine, shard, () => this.turn.diskFull)
         machine.keyspace.shared.lookups = this.broker.lookups

@@ -84,10 +84,10 @@ export function newUser(name: string): User {
 }
 
 /** `default` as long as nobody has changed it: on, without a password, with all rights. */
-export function defaultUser(): User {
+export function defaultUser(name = 'default'): User {
   const root = new Selector(null)
   root.commands.setAll(true)
   root.keys.setAll(true)
   root.channels.setAll(true)
-  return new User('default', { ...newUser('default'), isOn: true, isOpen: true, root })
+  return new User(name, { ...newUser(name), isOn: true, isOpen: true, root })
 }

@@ -23,6 +23,8 @@ import { CERTIFICATE, defaultUser, NO_PASSWORD, newUser, type User } from './use
 import { userOf } from './user-text.ts'
 
 export const DEFAULT_USER = 'default'
+/** No user has a space in its name. */
+const NODE_USER = 'slotcast node'
 
 export type UsersPorts = {
   readonly store: UserStore
@@ -66,6 +68,8 @@ export class Users {
   readonly anybody = new Account(NO_PASSWORD)
   /** Like `anybody`, for clients on other machines, whom protected mode shuts out. */
   readonly #strangers = new Account(NO_PASSWORD)
+  /** The account of the commands that nodes send on their own. No client can log in to it. */
+  readonly node = new Account(NO_PASSWORD)
   #byName: ReadonlyMap<string, Known> = new Map()
   /** The table that `refresh` has taken; null: this node does not know which users there are. */
   #table: UserTable | null = null
@@ -74,6 +78,7 @@ export class Users {
 
   constructor(ports: UsersPorts) {
     this.#ports = ports
+    this.node.become(defaultUser(NODE_USER))
     this.refresh()
     ports.settings.onChange(() => this.#protect())
   }
@@ -169,6 +174,7 @@ export class Users {
    * @returns null: the user is off or was removed, or the login does not hold any more
    */
   withLogin({ name, proof, version }: Login): Account | null {
+    if (name === NODE_USER) return this.node
     const known = this.#byName.get(name)
     if (known === undefined || !known.user.isOn) return null
     const isSame = name === DEFAULT_USER || known.row.since <= version

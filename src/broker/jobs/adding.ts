@@ -50,6 +50,8 @@ export type NewJob = { readonly [Name in keyof EntryOptions]?: EntryOptions[Name
   readonly every?: { readonly name: Word; readonly rule: string } | undefined
   readonly skipIfWaiting?: boolean | undefined
   readonly fields?: readonly EntryField[] | undefined
+  /** Only the broker sets it, for a child (machine/stream/journal/parent-link.ts). */
+  readonly parent?: Uint8Array | undefined
 }
 
 export type AddRequest = {
@@ -84,7 +86,7 @@ function notRecreated({ text }: ErrorReply): ErrorReply {
   return fail(`${missingPartition.text}. Making the partition failed: ${text}`)
 }
 
-function faultOf(job: NewJob, level: Level): ErrorReply | null {
+export function jobFault(job: NewJob, level: Level): ErrorReply | null {
   const { data, id, every, fields = [] } = job
   if (data.length === 0 || !isUtf8(data)) return fail('ERR the data of a job must be JSON in UTF-8')
   if (id && every) return fail('ERR a recurring job cannot have an id: its name identifies it')
@@ -150,6 +152,7 @@ function wordsOf(
     const value = job[key]
     if (isGiven(value)) words.push(field, value === true ? '1' : String(value))
   }
+  if (job.parent !== undefined) words.push(JOB_FIELDS.parent, job.parent)
   for (const { name, value } of job.fields ?? []) words.push(name, value)
   const fits = words.every(word => Buffer.byteLength(word) <= limits.valueBytesMax)
   if (fits) return { words, firstField }
@@ -191,7 +194,7 @@ export function addJobs(
   const added: AddedJob[] = []
   const valid: Valid[] = []
   for (const [index, job] of jobs.entries()) {
-    const words = faultOf(job, level) ?? wordsOf(request, job, level, hasTenants)
+    const words = jobFault(job, level) ?? wordsOf(request, job, level, hasTenants)
     if (isError(words)) added[index] = words
     else valid.push({ ...words, job, index })
   }

@@ -1,9 +1,11 @@
 // The calls on queues of jobs, for all servers (docs/job-service.md). Each runs commands as its caller.
 
+import { isUtf8 } from 'node:buffer'
 import { NOT_UPGRADED } from '../../base/error-texts.ts'
 import {
   BATCH_LEVEL,
   JOBS_LEVEL,
+  JOURNAL_LEVEL,
   PARTITIONS_LEVEL,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
@@ -23,6 +25,8 @@ import {
   rangeFault,
   settingsFault,
 } from '../../machine/stream/jobs/queue-settings.ts'
+import { valueFault } from '../../machine/stream/journal/errors.ts'
+import type { SignalOutcome } from '../../machine/stream/journal/signals.ts'
 import { tenantSettingsFault } from '../../machine/stream/tenants/limits.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type AddedJob, type AddRequest, addJobs } from './adding.ts'
@@ -39,6 +43,7 @@ import { deleteQueue } from './deletion.ts'
 import { describe, type QueueDescription } from './description.ts'
 import { filterFault } from './filters.ts'
 import { deleteGroup, type Redriven, redrive, seek } from './groups.ts'
+import { Courier } from './journal/courier.ts'
 import type { Layout } from './layout.ts'
 import { explained, Locator } from './locator.ts'
 import { type JobList, type JobName, Lookups, type PageRequest } from './lookups.ts'
@@ -58,6 +63,7 @@ export type { Done, JobList, QueueDescription, Redriven }
 const REDRIVE_JOBS_DEFAULT = 100
 
 const tooLong = fail(`ERR an id, a name or a page token has at most ${limits.keyBytesMax} bytes`)
+const badSignalValue = fail('ERR the value of a signal must be JSON in UTF-8')
 const keepsWorkers = fail(`ERR the group ${WORKERS} is deleted only with its queue`)
 const cancelsForAll = fail(
   'ERR a job that has not arrived is cancelled for all groups, so name none',
@@ -72,6 +78,8 @@ export type WaitRequest = OfQueue & {
   readonly tenant?: string | undefined
   readonly timeoutMs?: Ms | undefined
 }
+export type SignalRequest = OfQueue &
+  JobName & { readonly signal: string; readonly value: Uint8Array }
 export type ListRequest = OfGroup & PageRequest
 /** With a `pageToken`, which is empty at first, the calls come to an end although jobs die again. */
 type RedriveRequest = OfGroup & {
@@ -84,14 +92,20 @@ export class JobService {
   readonly #workers = new Set<WorkSession>()
   readonly #backlogs = new Backlogs()
   readonly #announcers = new Announcers()
+  readonly courier: Courier
 
-  constructor(ports: Omit<JobPorts, 'forwardedWaits' | 'layouts' | 'searching'>) {
+  /** @param node stands for this node, when it acts on its own */
+  constructor(
+    ports: Omit<JobPorts, 'forwardedWaits' | 'layouts' | 'searching'>,
+    node: Omit<JobCaller, 'database'>,
+  ) {
     this.#ports = {
       ...ports,
       forwardedWaits: new Set(),
       layouts: new Map(),
       searching: { count: 0 },
     }
+    this.courier = new Courier(this.#ports, node)
   }
 
   get #level(): number {
@@ -214,6 +228,18 @@ export class JobService {
   remove(caller: JobCaller, job: OfJob, done: Done<boolean>): Cancel {
     return this.#onLayout(caller, job, this.#jobFault(job), done, (commands, layout, end) =>
       new Lookups(commands, layout, job.group).change('REMOVE', job, end),
+    )
+  }
+
+  signal(caller: JobCaller, request: SignalRequest, done: Done<SignalOutcome>): Cancel {
+    const { signal, value } = request
+    const fault =
+      this.#nameFault(request) ??
+      levelFault(this.#level, JOURNAL_LEVEL) ??
+      valueFault(value.length) ??
+      (isUtf8(value) ? null : badSignalValue)
+    return this.#onLayout(caller, request, fault, done, (commands, layout, end) =>
+      new Lookups(commands, layout).signal(request, signal, value, end),
     )
   }
 

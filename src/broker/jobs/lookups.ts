@@ -12,16 +12,26 @@ import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import type { Listed } from '../../machine/stream/jobs/filter.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { noSuchJob, type SignalOutcome } from '../../machine/stream/journal/signals.ts'
 import { TENANT_BYTES_MAX } from '../../machine/stream/tenants/tenant-name.ts'
 import type { Cancel } from '../forwarding/port.ts'
 import { type Done, isFailover, type JobCommands, onSuccess, reasonOf } from './commands.ts'
 import { failureAmong, inAll, inEach } from './fan-out.ts'
 import { type Filter, filterWords, groupWords, streamsFor } from './filters.ts'
+import { listCells } from './journal/cell-list.ts'
 import type { Layout } from './layout.ts'
 import { mergeNewestFirst } from './newest-first.ts'
 import type { MissingPartition, Outage } from './outage.ts'
 import { PAGE_BYTES_MIN, PAGE_JOBS_DEFAULT, PAGE_READS_MAX } from './paging.ts'
-import { itemsOf, type JobInfo, jobIn, namedIn, numberIn, textIn } from './replies.ts'
+import {
+  type CellInfo,
+  itemsOf,
+  type JobInfo,
+  jobIn,
+  namedIn,
+  numberIn,
+  textIn,
+} from './replies.ts'
 import { askBriefly, isDown } from './schedules.ts'
 import { search } from './search.ts'
 
@@ -62,7 +72,10 @@ export type JobList = {
 }
 type Action = 'RETRY' | 'REMOVE'
 /** `isIdFree`: the job's `id` is no longer remembered, so a newer job may have it. */
-type Found = { readonly index: number; readonly job: JobInfo; readonly isIdFree: boolean }
+type Found = Readonly<Record<'isIdFree' | 'hasCells', boolean>> & {
+  readonly index: number
+  readonly job: JobInfo
+}
 
 /** Whether it is an entry with a time of this era, as queues give them out. `2027-1` is rather an `id`. */
 function isIssuedEntry(text: string): boolean {
@@ -102,8 +115,46 @@ export class Lookups {
   get(job: JobName, done: Done<JobInfo | null>): void {
     this.#find(
       job,
-      onSuccess(done, found => done(found?.job ?? null)),
+      onSuccess(done, found => {
+        if (!found?.hasCells) return done(found?.job ?? null)
+        const { index, job } = found
+        const entry = this.#layout.partitions === 0 ? job.entry : splitEntry(job.entry).entry
+        const take = onSuccess<CellInfo[]>(done, cells => done({ ...job, cells }))
+        listCells(this.#commands, this.#layout.keys[index] as string, entry, take)
+      }),
     )
+  }
+
+  /** It is safe to repeat, since a cell is written once. */
+  signal(job: JobName, name: string, value: Uint8Array, done: Done<SignalOutcome>): void {
+    const send = (index: number, own: JobName, end: Done<SignalOutcome>): void =>
+      this.#commands.persist(
+        [...this.#wordsOn('SIGNAL', index, own), name, value],
+        onSuccess(end, reply => end(textIn(reply) as SignalOutcome)),
+      )
+    const sendToFound = (): void =>
+      this.#find(
+        job,
+        onSuccess(done, found => {
+          if (found === null) done(noSuchJob)
+          else if (job.by === 'id' && found.job.id === job.name) send(found.index, job, done)
+          else
+            this.#atEntry({ by: 'entry', name: found.job.entry }, done, (i, own) =>
+              send(i, own, done),
+            )
+        }),
+      )
+    const isPlaced = this.#layout.partitions <= 1 || job.tenant
+    if (job.by === 'entry' && !job.tenant) this.#atEntry(job, done, (i, own) => send(i, own, done))
+    else if (job.by !== 'id') sendToFound()
+    // A user may have the right to signal jobs, but not to look them up, so the likely stream is tried first.
+    else
+      send(this.#layout.indexOf(job.tenant || job.name), job, outcome => {
+        const isUnknown = isError(outcome) && reasonOf(outcome) === 'NO_SUCH_JOB'
+        const mayBeElsewhere = !isPlaced && isError(outcome) && (isUnknown || isFailover(outcome))
+        if (mayBeElsewhere || (isUnknown && this.#mayBeEntry(job))) sendToFound()
+        else done(outcome)
+      })
   }
 
   /** Deletes a job that has not arrived, and leaves its `id` taken. */
@@ -407,7 +458,7 @@ export class Lookups {
     else then(place.index, { by: 'entry', name: place.entry, tenant: job.tenant })
   }
 
-  #wordsOn(action: Action | 'GET', index: number, job: JobName): string[] {
+  #wordsOn(action: Action | 'GET' | 'SIGNAL', index: number, job: JobName): string[] {
     const key = this.#layout.keys[index] as string
     return ['XJOB', action, key, job.by, job.name, ...tenantWords(job), ...this.#ofGroup]
   }
@@ -417,10 +468,11 @@ export class Lookups {
       this.#wordsOn('GET', index, asked),
       onSuccess(done, reply => {
         const job = this.#jobIn(index, reply)
+        const named = namedIn(reply)
         // A finished job without an `id` has no fields, so only its entry tells its tenant.
         const tenant = job?.tenant || (asked.by === 'entry' ? tenantOfEntry(asked.name) : '')
         if (job === null || (asked.tenant && asked.tenant !== tenant)) done(null)
-        else done({ index, job, isIdFree: namedIn(reply).has('id-free') })
+        else done({ index, job, isIdFree: named.has('id-free'), hasCells: named.has('cells') })
       }),
     )
   }

@@ -2,10 +2,15 @@
 
 import { isTextAt } from '../../base/ascii.ts'
 import { FURTHER_FIELDS_MAX } from '../../base/job-options.ts'
+import { partitionOfKey } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import type { Reply } from '../../machine/replies/reply.ts'
 import { decodeFailure, type Failure } from '../../machine/stream/delivery/failure.ts'
 import { JOB_FIELDS, type JobState, WORKERS } from '../../machine/stream/jobs/format.ts'
+import { utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
+import type { CellState } from '../../machine/stream/journal/cell.ts'
+import type { CellKind } from '../../machine/stream/journal/format.ts'
+import { parseLink } from '../../machine/stream/journal/parent-link.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import { BACKLOG_FIELDS } from '../../machine/stream/tenants/names.ts'
 import { tenantFault } from '../../machine/stream/tenants/tenant-name.ts'
@@ -30,6 +35,18 @@ export type AttemptInfo = Readonly<
   Record<'worker' | 'reason', string> & Record<'startedAt' | 'endedAt', Ms>
 >
 
+/** See `JobCell` in job.proto. */
+export type CellInfo = Readonly<Record<'startedAt' | 'dueAt' | 'endedAt', Ms>> & {
+  readonly name: string
+  readonly kind: CellKind
+  readonly state: CellState
+  readonly value: Buffer | undefined
+  readonly valueBytes: number
+  readonly children:
+    | Readonly<Record<'queue' | 'idPrefix', string> & Record<'count' | 'done' | 'failed', number>>
+    | undefined
+}
+
 /** See `Job` in job.proto. A time that is not known is 0. */
 export type JobInfo = Readonly<
   Record<
@@ -45,6 +62,9 @@ export type JobInfo = Readonly<
   readonly result: Buffer
   readonly failure: Failure | null
   readonly attempts: readonly AttemptInfo[]
+  readonly waitsFor: string
+  readonly cells: readonly CellInfo[]
+  readonly parent: Readonly<Record<'queue' | 'id', string>> | undefined
 }
 
 export function itemsOf(reply: Reply | undefined): readonly Reply[] {
@@ -84,6 +104,7 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
     replace: undefined,
     request: undefined,
     tenant: undefined,
+    parent: undefined,
     from: undefined,
     first: undefined,
     others: [],
@@ -120,7 +141,7 @@ export function jobIn(reply: Reply): JobInfo | null {
   const named = namedIn(reply)
   const text = (name: string): string => textIn(named.get(name))
   const number = (name: string): number => numberIn(named.get(name))
-  const { data, order } = fieldsIn(named.get('fields'))
+  const { data, order, parent } = fieldsIn(named.get('fields'))
   const failure = bytesIn(named.get('failure'))
   return {
     id: text('id'),
@@ -143,7 +164,17 @@ export function jobIn(reply: Reply): JobInfo | null {
     group: named.has('group') ? text('group') : WORKERS,
     failure: failure.length === 0 ? null : decodeFailure(failure),
     attempts: itemsOf(named.get('attempts')).map(attemptIn),
+    waitsFor: text('waits-for'),
+    cells: [],
+    parent: parent && parentIn(parent),
   }
+}
+
+function parentIn(field: Buffer): JobInfo['parent'] {
+  const link = parseLink(field.latin1Slice())
+  if (link === null) return undefined
+  const partition = partitionOfKey(link.key)
+  return { queue: utf8Of(partition?.queue ?? link.key), id: utf8Of(link.id) }
 }
 
 function attemptIn(reply: Reply): AttemptInfo {

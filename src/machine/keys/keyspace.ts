@@ -51,7 +51,7 @@ const CLEARED_SINGLY_MAX = 1 << 16
 const EXPIRED_FIELDS_STEP = 64
 
 const tableOfIds = fail(
-  "WRONGTYPE this stream is a queue's table of ids, which only the broker changes",
+  "WRONGTYPE this stream is a queue's table of ids or of cells, which only the broker changes",
 )
 
 export class Keyspace {

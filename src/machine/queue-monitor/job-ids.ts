@@ -8,7 +8,7 @@ import {
   stringFiguresOf,
 } from '../stream/jobs/legacy/string-figures.ts'
 import { idFiguresOf } from '../stream/jobs/table/figures.ts'
-import { queueOfTable } from '../stream/jobs/table/table-key.ts'
+import { queueOfTable, tableKeyOf } from '../stream/jobs/table/table-key.ts'
 
 /** See `JobIds` in job.proto. */
 export type JobIds = Readonly<Record<'count' | 'memoryBytes' | 'diskBytes' | 'strings', number>>
@@ -45,6 +45,7 @@ export function* notableIds(state: Keyspace): Generator<[queue: string, ids: Job
   for (const [queue, figures] of queuesWithStrings(state)) yield [queue, ofStrings(figures)]
   for (const key of [...state.table.longStreams.all]) {
     const queue = queueOfTable(key)
-    if (queue !== null && !state.states.hides(slotOfKey(key))) yield [queue, inTable(state, queue)]
+    if (queue !== null && key === tableKeyOf(queue) && !state.states.hides(slotOfKey(key)))
+      yield [queue, inTable(state, queue)]
   }
 }

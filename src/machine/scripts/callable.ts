@@ -93,7 +93,10 @@ const OF_PARTITIONS = ['CREATE', 'DROP', 'KEYS', 'PARTITIONS']
 const OF_DEFINITIONS = ['DEFINE', 'DISCARD', 'JOIN', 'RUNNING']
 /** Below TABLE_LEVEL, XJOB WAIT has exactly so many words. */
 const WAIT_WORDS = 5
-const OF_TABLES = ['EXPIRE', 'SHORTEN', 'TENANT', 'TENANTS']
+const OF_TABLES = [
+  ...['EXPIRE', 'SHORTEN', 'TENANT', 'TENANTS', 'CELL', 'CELLS', 'CHILDREN', 'FILL'],
+  ...['LETTERS', 'OPEN', 'OUTCOMES', 'PARK', 'REPORT', 'SEAL', 'SENT', 'SIGNAL'],
+]
 
 /** The commands that were called, by the hash of their name. Subcommands are only in `bySpec`. */
 const byHash = new Map<number, ResolvedCommand>()

@@ -15,6 +15,9 @@ import {
   settingsFault,
   workerFault,
 } from '../../../machine/stream/jobs/queue-settings.ts'
+import { badName } from '../../../machine/stream/journal/errors.ts'
+import { CELLS_MAX, NAME_BYTES_MAX } from '../../../machine/stream/journal/format.ts'
+import type { CellAnswer, CellRequest } from '../journal/cell-messages.ts'
 import type { EntryField } from '../replies.ts'
 import { countFault, levelFault, nameFault } from '../settings.ts'
 import { Attempt, type CancelReason } from './attempt.ts'
@@ -36,6 +39,7 @@ export type WorkOpen = {
   readonly reportsStarts?: boolean
   readonly takesSeries?: boolean
   readonly takesFullSeries?: boolean
+  readonly takesCells?: boolean
 }
 
 export type Outcome =
@@ -48,6 +52,7 @@ export type Outcome =
       readonly failure?: Uint8Array | undefined
     }
   | { readonly kind: 'released'; readonly delayMs: Ms }
+  | { readonly kind: 'parked'; readonly cells: readonly string[] }
 
 export type WorkerFrame = {
   readonly running?: readonly string[]
@@ -55,6 +60,7 @@ export type WorkerFrame = {
   readonly started?: readonly { readonly token: string; readonly elapsedMs: Ms }[]
   readonly outcomes?: readonly { readonly token: string; readonly outcome: Outcome }[]
   readonly done?: readonly TokenSeries[]
+  readonly cells?: readonly CellRequest[]
   readonly drain?: boolean
 }
 
@@ -82,6 +88,8 @@ export type NodeFrame = {
   readonly confirmedSeries: TokenSeries[]
   readonly cancelled: { readonly token: string; readonly reason: CancelReason }[]
   readonly jobs: (LeasedJob | LeasedSeries)[]
+  readonly cells: CellAnswer[]
+  servesCells: boolean
   /** 0: no ping. */
   pingMs: Ms
   ready: boolean
@@ -96,6 +104,16 @@ export interface WorkClient {
   send(frame: NodeFrame): void
   /** @param error null: the worker has drained */
   end(error: ErrorReply | null): void
+}
+
+export function outcomeFault(outcome: Outcome): ErrorReply | null {
+  if (outcome.kind === 'released') return rangeFault('the delay in ms', outcome.delayMs, 0)
+  if (outcome.kind !== 'parked') return null
+  const isName = (name: string): boolean => name !== '' && Buffer.byteLength(name) <= NAME_BYTES_MAX
+  return (
+    rangeFault('the number of cells of a parked job', outcome.cells.length, 1, CELLS_MAX) ??
+    (outcome.cells.every(isName) ? null : badName)
+  )
 }
 
 export function openFault(

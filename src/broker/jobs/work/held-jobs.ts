@@ -4,6 +4,7 @@ import { fillPattern, idIn, seriesOfOne, type TokenSeries } from '../../../base/
 import { entryIn } from '../../../base/partitions.ts'
 import { TurnoverMap } from '../../../base/turnover-map.ts'
 import type { Ms } from '../../../base/types.ts'
+import { fail } from '../../../machine/replies/reply.ts'
 import {
   JOB_FIELDS,
   PROGRESS_BYTES_MAX,
@@ -30,10 +31,16 @@ const SERIES_MAX = 1_024
 
 const DONE: Outcome = { kind: 'done', result: NO_BYTES }
 const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
+/** The delay gives the other workers their chance. */
+const FOR_ANOTHER: Outcome = { kind: 'released', delayMs: 1_000 }
 const NO_DATA: Outcome = { kind: 'rejected', reason: 'the entry has no field data' }
 const TIMED_OUT: Outcome = { kind: 'failed', reason: 'timeout' }
 /** A failure settles an entry that was deleted. */
 const REMOVED: Outcome = { kind: 'failed', reason: 'removed' }
+
+const needsCells = fail(
+  'A job has steps or signals, so it waits for a worker whose library is of release 0.6 or later',
+)
 
 export class HeldJobs {
   /** A job is missing from this map while it belongs to a series. */
@@ -120,6 +127,11 @@ export class HeldJobs {
     this.#note(attempt)
     if (data === undefined || !hasCapacity) {
       sender.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
+      return false
+    }
+    if (read.hasJournal && link.host.open.takesCells !== true) {
+      link.warnOf(needsCells)
+      sender.add(attempt, FOR_ANOTHER, () => {})
       return false
     }
     attempt.renewedAt = clock.monotonic()
@@ -216,6 +228,12 @@ export class HeldJobs {
     const split = this.#inSeries === 0 || this.byToken.has(token) ? null : splitToken(token)
     const series = split && this.#series.get(split.pattern)
     return split && series?.countFrom(split.seq, 1) ? { series, seq: split.seq } : null
+  }
+
+  /** A job of a series gets an attempt of its own. */
+  heldJob(token: string): (WorkedStream & { readonly attempt: Attempt }) | undefined {
+    const attempt = this.#find(token)
+    return attempt && { ...this.#streamOf(attempt), attempt }
   }
 
   #find(token: string, place = this.#placeOf(token)): Attempt | undefined {
@@ -336,7 +354,7 @@ export class HeldJobs {
     const confirm = (): void => void this.#out().confirmed.push(token)
     const reason = attempt.cancelled?.reason
     // Work that was done counts even after its lease, unless the job runs again (delivery/fence.ts).
-    const counts = attempt.isLeased || (reason === 'lost' && isAck(given))
+    const counts = attempt.isLeased || (reason === 'lost' && isAck(given) && !attempt.lacksCell)
     this.byToken.delete(token)
     this.#streamOf(attempt).heldCount -= 1
     if (attempt.isAdopted) this.adoptedCount -= 1

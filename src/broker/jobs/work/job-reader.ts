@@ -79,10 +79,11 @@ export type ReadEntry = {
   readonly left: number | undefined
   /** No worker has given the group its settings. */
   readonly isUnworked: boolean
+  readonly hasJournal: boolean
 }
 
 /** New entries that the reply has in one piece. Its facts are those of the last one. */
-export type ReadSlice = Omit<ReadEntry, 'entry' | 'fields' | 'delivery'> & {
+export type ReadSlice = Omit<ReadEntry, 'entry' | 'fields' | 'delivery' | 'hasJournal'> & {
   readonly slice: BlockSlice
   entries(): ReadEntry[]
 }
@@ -411,7 +412,7 @@ export class JobReader implements BacklogReader {
   }
 
   #entryOf(items: readonly Reply[], withLease: boolean, local: ManagedGroup | null): ReadEntry {
-    const [id, fields, third, fourth, timeout, left, alone, ttl] = items
+    const [id, fields, third, fourth, timeout, left, alone, ttl, journal] = items
     const read = {
       entry: textIn(id),
       fields,
@@ -420,6 +421,7 @@ export class JobReader implements BacklogReader {
       runsAlone: numberIn(alone) === 1 && this.#queue.backlogs !== null,
       left: left && numberIn(left),
       isUnworked: ttl !== undefined && numberIn(ttl) === 0,
+      hasJournal: journal !== undefined,
     }
     if (withLease && third?.kind === 'integer') {
       this.#link.leaseMs = numberIn(fourth)

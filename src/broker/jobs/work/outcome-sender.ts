@@ -3,6 +3,7 @@
 import { FoldedIds, type IdSeries, idIn, SERIES_MIN, seriesOfOne } from '../../../base/id-series.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
+import { BATCH_MAX } from '../../../machine/stream/journal/format.ts'
 import { formatId } from '../../../machine/stream/stream-id.ts'
 import {
   isFailover,
@@ -38,6 +39,7 @@ export function isAck({ kind }: Outcome): boolean {
 
 function bytesOf({ outcome }: Item): number {
   if (outcome.kind === 'released') return 0
+  if (outcome.kind === 'parked') return outcome.cells.reduce((sum, { length }) => sum + length, 0)
   if (outcome.kind === 'done') return outcome.result.length
   return outcome.reason.length + (failureOf(outcome)?.length ?? 0)
 }
@@ -66,6 +68,10 @@ function deliveryOf({ attempt }: Item): string {
   return attempt.isLost ? NO_DELIVERY : attempt.delivery
 }
 
+function cellsOf({ outcome }: Item): readonly string[] {
+  return outcome.kind === 'parked' ? outcome.cells : []
+}
+
 function failureOf(outcome: Outcome): Uint8Array | undefined {
   return outcome.kind === 'failed' || outcome.kind === 'rejected' ? outcome.failure : undefined
 }
@@ -77,6 +83,7 @@ export class OutcomeSender {
   readonly #link: QueueLink
   #acks: Item[] = []
   readonly #nacks: Item[] = []
+  readonly #parks: Item[] = []
   /** An outcome ends the lease, after which no progress is stored. So these wait for their last progress. */
   #behindProgress: Item[] = []
   #inFlight = 0
@@ -98,7 +105,7 @@ export class OutcomeSender {
   #enqueue(item: Item): void {
     if (item.attempt.progress !== null) this.#behindProgress.push(item)
     else if (isAck(item.outcome)) this.#acks.push(item)
-    else this.#nacks.push(item)
+    else (item.outcome.kind === 'parked' ? this.#parks : this.#nacks).push(item)
   }
 
   flush(): void {
@@ -108,11 +115,22 @@ export class OutcomeSender {
     const sendsAcks = this.#bulksInFlight === 0
     while (this.#inFlight < COMMANDS_MAX) {
       const hasAcks = sendsAcks && this.#acks.length > 0
-      if (!hasAcks && this.#nacks.length === 0) return
-      const items = hasAcks ? this.#takeAcks() : this.#nacks.splice(0, 1)
+      if (!hasAcks && this.#nacks.length + this.#parks.length === 0) return
+      const items = hasAcks ? this.#takeAcks() : this.#takeOthers()
       this.#inFlight += 1
-      this.#send(items, jobsIn(items) >= BULK_JOBS)
+      this.#send(items, hasAcks && jobsIn(items) >= BULK_JOBS)
     }
+  }
+
+  /** One nack, or as many parked jobs as fit into a command. */
+  #takeOthers(): Item[] {
+    let left = BATCH_MAX
+    const end = this.#parks.findIndex(item => {
+      left -= cellsOf(item).length
+      return left < 0
+    })
+    const parks = this.#parks.splice(0, end < 0 ? this.#parks.length : end)
+    return parks.length > 0 ? parks : this.#nacks.splice(0, 1)
   }
 
   #takeAcks(): Item[] {
@@ -138,37 +156,37 @@ export class OutcomeSender {
   }
 
   #send(taken: readonly Item[], isBulk = false): void {
-    const items = this.#ofOneDelivery(taken)
+    const items = isAck((taken[0] as Item).outcome) ? this.#ofOneDelivery(taken) : taken
     const link = this.#link
     const { commands } = link.host
     const { attempt, outcome } = items[0] as Item
     // A release does not count, so its repetition could pass for one of the next attempt.
-    if (!isAck(outcome) && link.attempts.get(attempt.entry) !== attempt) {
+    const own = isAck(outcome)
+      ? items
+      : items.filter(item => link.attempts.get(item.attempt.entry) === item.attempt)
+    if (own.length === 0) {
       commands.soon(() => this.#settle(items))
       return
     }
     if (isBulk) this.#bulksInFlight += 1
-    commands.run(
-      isAck(outcome) ? this.#ackWords(items) : this.#nackWords(attempt, outcome),
-      reply => {
-        if (isBulk) this.#bulksInFlight -= 1
-        if (reply.kind !== 'error') link.succeeded()
-        else if (reasonOf(reply) === 'OOM' && failureOf(outcome) !== undefined) {
-          // The node collects its garbage after such a refusal, so the failure gets another chance without its stack.
-          this.#dropStacks(items)
-          commands.after(RETRY_MS, () => this.#send(items))
-          return
-        }
-        const delay =
-          reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
-        if (delay === null) this.#settle(items)
-        else {
-          if (reply.kind === 'error' && !isFailover(reply)) this.#dropStacks(items)
-          commands.after(delay, () => this.#send(items))
-          if (isBulk) link.host.proceed()
-        }
-      },
-    )
+    commands.run(this.#wordsOf(own), reply => {
+      if (isBulk) this.#bulksInFlight -= 1
+      if (reply.kind !== 'error') link.succeeded()
+      else if (reasonOf(reply) === 'OOM' && failureOf(outcome) !== undefined) {
+        // The node collects its garbage after such a refusal, so the failure gets another chance without its stack.
+        this.#dropStacks(items)
+        commands.after(RETRY_MS, () => this.#send(items))
+        return
+      }
+      const delay =
+        reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
+      if (delay === null) this.#settle(items)
+      else {
+        if (reply.kind === 'error' && !isFailover(reply)) this.#dropStacks(items)
+        commands.after(delay, () => this.#send(items))
+        if (isBulk) link.host.proceed()
+      }
+    })
   }
 
   /** A quota or an overloaded node has refused them, and their size must not make that happen again. */
@@ -206,6 +224,20 @@ export class OutcomeSender {
       item.settled()
     }
     host.proceed()
+  }
+
+  #wordsOf(items: readonly Item[]): Word[] {
+    const { attempt, outcome } = items[0] as Item
+    if (isAck(outcome)) return this.#ackWords(items)
+    if (outcome.kind !== 'parked') return this.#nackWords(attempt, outcome)
+    const { key, host } = this.#link
+    const words: Word[] = ['XJOB', 'PARK', key, host.open.worker]
+    for (const item of items) {
+      const cells = cellsOf(item)
+      words.push(item.attempt.entry, item.attempt.delivery, String(cells.length))
+      for (const name of cells) words.push(name)
+    }
+    return words
   }
 
   #ackWords(items: readonly Item[]): Word[] {

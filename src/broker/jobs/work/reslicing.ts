@@ -22,6 +22,8 @@ import { needsAttempt } from './series-fit.ts'
 
 /** The ID and the fields come before an entry's numbers. */
 const NUMBERS_AT = 2
+/** Only a job with a journal has more items. */
+const ITEMS_MAX = 8
 
 /** A first delivery whose ID can be part of a series. */
 type Candidate = {
@@ -64,6 +66,7 @@ function runAt(parts: readonly ReadPart[], from: number): Candidate[] {
 function candidateOf(part: ReadPart): Candidate | null {
   const items = part.kind === 'slice' ? [] : itemsOf(part)
   const [id, fields, deliveries] = items
+  if (items.length > ITEMS_MAX) return null
   if (id?.kind !== 'id' || fields?.kind !== 'bulks' || numberIn(deliveries) !== 1) return null
   const { ms, seq } = id.id
   if (typeof ms !== 'number' || typeof seq !== 'number' || seq >= SERIES_SEQ_END) return null

@@ -10,10 +10,18 @@ import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import { rangeFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import { type JobCaller, JobCommands, type JobPorts } from '../commands.ts'
+import { CellCalls, type CellHost } from '../journal/cell-calls.ts'
+import { answerBytes, type CellAnswer } from '../journal/cell-messages.ts'
 import type { Announcers } from './announcer.ts'
 import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
-import type { NodeFrame, WorkClient, WorkerFrame, WorkOpen } from './frames.ts'
+import {
+  type NodeFrame,
+  outcomeFault,
+  type WorkClient,
+  type WorkerFrame,
+  type WorkOpen,
+} from './frames.ts'
 import { HeldJobs } from './held-jobs.ts'
 import { countOf, type ReadJobs } from './job-reader.ts'
 import { BULK_JOBS } from './link.ts'
@@ -30,6 +38,8 @@ const WARNINGS_MAX = 8
 /** Approximate memory of a job that is held or being settled. */
 const ATTEMPT_BYTES = 400
 const STREAM_BYTES = 1_500
+/** Many gRPC clients accept at most 4 MiB, and a frame may also have the largest answer and a read's jobs. */
+const ANSWERS_BYTES_SOFT_MAX = 256 * 1024
 
 const hasPartitions = fail('TRYAGAIN The queue has partitions, so any node will do')
 const unknownToken = fail(
@@ -44,7 +54,7 @@ export type Overrun = JobOfWorker & { readonly reason: CancelReason; readonly ov
 /** A last attempt that waits until the worker has no other job. */
 export type LastAttemptWait = JobOfWorker & { readonly waitedMs: Ms }
 
-export class WorkSession implements QueueHost {
+export class WorkSession implements QueueHost, CellHost {
   readonly commands: JobCommands
   readonly open: WorkOpen
   readonly backlogs: Backlogs
@@ -58,7 +68,12 @@ export class WorkSession implements QueueHost {
   readonly #all: Set<WorkSession>
   readonly #queues: readonly WorkedQueue[]
   readonly #held: HeldJobs
+  readonly #cells = new CellCalls(this)
+  /** What waits until the worker has taken its frames. */
+  readonly #undrained: (() => void)[] = []
   #frame: NodeFrame | null = null
+  /** The size of the answers in that frame. */
+  #answerBytes = 0
   #ping: { readonly ms: Ms; readonly cancel: Cancel } | null = null
   #isReady = false
   /** The worker sends nothing more. */
@@ -92,6 +107,7 @@ export class WorkSession implements QueueHost {
     this.#held.adopt(open.held)
     this.isFirstCall = !open.resumes && open.held.length === 0
     if (this.isFirstCall && open.worker !== '') this.#findNamesakes()
+    if (open.takesCells === true) this.#out().servesCells = true
     for (const queue of this.#queues) queue.start()
   }
 
@@ -123,9 +139,19 @@ export class WorkSession implements QueueHost {
     return this.streams.reduce((sum, { sender }) => sum + sender.bytes, 0)
   }
 
+  /** The size of the requests for cells that are being served. */
+  get cellBytes(): number {
+    return this.#cells.bytes
+  }
+
   get memoryBytes(): number {
     const count = this.streams.reduce((sum, { sender }) => sum + sender.count, this.#held.count)
-    return this.outcomeBytes + count * ATTEMPT_BYTES + this.streams.length * STREAM_BYTES
+    return (
+      this.outcomeBytes +
+      this.cellBytes +
+      count * ATTEMPT_BYTES +
+      this.streams.length * STREAM_BYTES
+    )
   }
 
   /** The session begins with the first frame, which may be empty. */
@@ -135,6 +161,7 @@ export class WorkSession implements QueueHost {
     started = [],
     outcomes = [],
     done = [],
+    cells = [],
     drain,
   }: WorkerFrame): void {
     if (!this.#all.has(this)) return
@@ -146,9 +173,9 @@ export class WorkSession implements QueueHost {
       if (fault === null) held.noteStart(token, elapsedMs)
       else this.giveUp(fault)
     }
+    for (const request of cells) this.#cells.take(request)
     for (const { token, outcome } of outcomes) {
-      const fault =
-        outcome.kind === 'released' ? rangeFault('the delay in ms', outcome.delayMs, 0) : null
+      const fault = outcomeFault(outcome)
       if (fault === null && held.finish(token, outcome)) continue
       this.giveUp(fault ?? unknownToken)
       this.#hasLeft = true
@@ -228,10 +255,12 @@ export class WorkSession implements QueueHost {
   proceed(): void {
     if (!this.#all.has(this)) return
     // Outcomes go first, so that they share a log entry with the read that takes the capacity they free.
-    for (const { renewals, sender } of this.streams) {
+    for (const { renewals, sender, cells } of this.streams) {
       renewals.flush()
       sender.flush()
+      cells.flush(!this.#client.isFull)
     }
+    if (!this.#client.isFull) for (const resume of this.#undrained.splice(0)) resume()
     if (!this.#client.isFull) for (const queue of this.#queues) queue.prepare()
     this.offer()
     if (this.#ping === null || this.#pingMs < this.#ping.ms) this.#beat()
@@ -263,6 +292,21 @@ export class WorkSession implements QueueHost {
 
   cancel(attempt: Attempt, reason: CancelReason): void {
     this.#held.cancel(attempt, reason)
+  }
+
+  heldJob(token: string): ReturnType<CellHost['heldJob']> {
+    return this.#held.heldJob(token)
+  }
+
+  answer(answer: CellAnswer): void {
+    this.#out().cells.push(answer)
+    this.#answerBytes += answerBytes(answer)
+    if (this.#answerBytes >= ANSWERS_BYTES_SOFT_MAX) this.#send()
+  }
+
+  whenDrained(resume: () => void): void {
+    if (this.#client.isFull) this.#undrained.push(resume)
+    else resume()
   }
 
   relocated(queue: WorkedQueue): void {
@@ -299,6 +343,8 @@ export class WorkSession implements QueueHost {
       confirmedSeries: [],
       cancelled: [],
       jobs: [],
+      cells: [],
+      servesCells: false,
       pingMs: 0,
       ready: false,
       partitions: [],
@@ -310,6 +356,7 @@ export class WorkSession implements QueueHost {
   #send(): void {
     const frame = this.#frame
     this.#frame = null
+    this.#answerBytes = 0
     if (frame !== null) this.#client.send(frame)
   }
 

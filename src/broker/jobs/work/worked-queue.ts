@@ -7,6 +7,7 @@ import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { latin1Of, partitionedFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import { type Done, isTransient, onSuccess, reasonOf } from '../commands.ts'
 import { declare, queueDeleted, recreatePartition } from '../configuring.ts'
+import { CellSender } from '../journal/cell-sender.ts'
 import { Layout } from '../layout.ts'
 import { explained, isDeleting, Locator } from '../locator.ts'
 import type { Announcers } from './announcer.ts'
@@ -30,6 +31,7 @@ export type WorkedStream = {
   readonly link: QueueLink
   readonly sender: OutcomeSender
   readonly renewals: Renewals
+  readonly cells: CellSender
   reader: JobReader
   /** How many of its jobs the worker holds. Those of a series do not count, since a queue with tenants has none. */
   heldCount: number
@@ -118,6 +120,7 @@ export class WorkedQueue implements ReaderHost {
       location: { queue: this.#number, index, count },
       sender: new OutcomeSender(link),
       renewals: new Renewals(link, (attempt, reason) => host.cancel(attempt, reason)),
+      cells: new CellSender(link),
       reader: new JobReader(link, this, 'ended', () => {}),
       heldCount: 0,
     }

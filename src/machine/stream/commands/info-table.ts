@@ -74,6 +74,15 @@ xinfo|stream -3 5.0.0 readonly, key 2 RO ACCESS, traits replyShowsWork
 xjob -2 1.0.0
   A container for commands on the jobs of a queue.
   Depends on subcommand.
+xjob|cell -8 1.0.0 readonly denyoom noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+  Returns cells of the journals of a worker's jobs.
+  O(N) where N is the number of cells, at most 1000.
+xjob|cells 5 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+  Returns a page of a job's steps, sleeps, signals and children.
+  O(N) where N is the number of cells, at most 100.
+xjob|children -8 1.0.0 write noscript no_multi, key 2 RW ACCESS DELETE, traits doesTasks
+  Looks up, retries or removes the children of a job.
+  O(N) where N is the number of children, at most 10000.
 xjob|create 5 1.0.0 write denyoom noscript no_multi, key 2 RW INSERT
   Writes the list of a queue's partitions, and its settings.
 xjob|define -4 1.0.0 write denyoom noscript no_multi, key 2 RW UPDATE, traits doesTasks givesSettings addsObjects
@@ -87,6 +96,9 @@ xjob|drop 4 1.0.0 write noscript no_multi, key 2 RW DELETE
 xjob|expire -5 1.0.0 write noscript no_multi, key 2 RW DELETE
   Shortens the time of some ids of a queue that are strings.
   O(N) where N is the number of ids, at most 1000.
+xjob|fill -10 1.0.0 write noscript no_multi, key 2 RW ACCESS UPDATE
+  Stores the outcomes of children that their parent's worker has looked up.
+  O(N) where N is the number of outcomes, at most 1000.
 xjob|get -5 1.0.0 readonly noscript, key 2 RO ACCESS, tips nondeterministic_output
   Returns the state, progress and result of a job.
 xjob|help 2 1.0.0 loading stale
@@ -96,19 +108,41 @@ xjob|join -6 1.0.0 write denyoom noscript no_multi, key 2 RW UPDATE, traits does
 xjob|keys 4 1.0.0 readonly noscript no_multi, key 2 RO, tips nondeterministic_output
   Returns a page of the keys of a queue or a partition.
   O(N) where N is the number of keys that it looks at, at most 20000.
+xjob|letters 4 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+  Returns letters that a queue has yet to send to the parents or children of its jobs.
+  O(N) where N is the number of letters, at most 1000.
 xjob|list -6 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
   Returns a page of the jobs with a state.
   O(N) where N is the number of jobs that it looks at, at most 2000.
+xjob|open -9 1.0.0 write noscript no_multi, key 2 RW ACCESS UPDATE
+  Makes cells in the journals of a worker's jobs, unless they exist.
+  O(N) where N is the number of cells, at most 1000.
+xjob|outcomes 6 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+  Returns a page of the outcomes of a job's children.
+  O(N) where N is the number of outcomes, at most 1000.
+xjob|park -8 1.0.0 write noscript no_multi, key 2 RW UPDATE, traits doesTasks
+  Lets jobs wait for cells without a worker.
+  O(N) where N is the number of cells, at most 1000.
 xjob|partitions 3 1.0.0 readonly noscript no_multi, key 2 RO
   Returns the number of a queue's partitions, and its stored settings.
 xjob|remove -5 1.0.0 write noscript, key 2 RW DELETE, traits doesTasks
   Deletes a job or a schedule, and frees the job's id.
+xjob|report -9 1.0.0 write noscript no_multi, key 2 RW UPDATE
+  Stores the outcomes of children that letters bring.
+  O(N) where N is the number of letters, at most 1000.
 xjob|retry -5 1.0.0 write noscript, key 2 RW UPDATE, traits doesTasks
   Lets a dead or delayed job run now.
 xjob|running 7 1.0.0 readonly noscript no_multi, key 2 RO, traits givesUp announcesWorkers
   Tells the leader whether the workers that gave some options are still running.
+xjob|seal 7 1.0.0 write noscript no_multi, key 2 RW ACCESS UPDATE
+  Notes that all children of one call were added.
+xjob|sent -4 1.0.0 write noscript no_multi, key 2 RW DELETE
+  Forgets letters that have arrived.
+  O(N) where N is the number of letters, at most 1000.
 xjob|shorten 4 1.0.0 write noscript, key 2 RW UPDATE
   Shortens the time for which a queue remembers its present ids and results.
+xjob|signal -7 1.0.0 write denyoom noscript no_multi, key 2 RW UPDATE
+  Gives a job the value that it waits for, or will wait for.
 xjob|tenant 5 1.0.0 write noscript no_multi, key 2 RW UPDATE
   Sets the limits of one tenant of a queue.
 xjob|tenants -5 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output

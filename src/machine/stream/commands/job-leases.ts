@@ -14,8 +14,9 @@ import type { DeliveryStep } from '../delivery/step.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId } from '../id-text.ts'
-import { PROGRESS_BYTES_MAX } from '../jobs/format.ts'
+import { PROGRESS_BYTES_MAX, WORKERS } from '../jobs/format.ts'
 import { moveJob } from '../jobs/transitions.ts'
+import { inQueue } from '../journal/journals.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import type { FoundGroup } from './group-lookup.ts'
 import { partsOf, replyOfParts } from './sliced-reply.ts'
@@ -39,14 +40,15 @@ export function deliverableOf(
   at: ApplyContext,
 ): number {
   const { group } = found
-  if (consumer !== null && mustFinish(group, consumer, at)) return 0
+  if (consumer !== null && mustFinish(found, consumer, at)) return 0
   const ready = group.management === null ? 0 : readyCountOf(group, at.now)
   return Math.min(allowanceOf(group, consumer, at.now), unreadCountOf(found) + ready)
 }
 
 /**
  * XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the group's time limit. The
- * last one also has what PEEK would count, 1 if it must run alone, and the group's CONSUMERTTL.
+ * last one also has what PEEK would count, 1 if it must run alone, and the group's CONSUMERTTL. So has a job with a
+ * journal, and then a 1.
  */
 export function withLeases(
   found: FoundGroup,
@@ -60,12 +62,17 @@ export function withLeases(
   const timeout = integer(stream.queue?.timeoutOf(name) ?? 0)
   const { pending } = group
   const sliced = partsOf(entries)
-  const areLeased = sliced.every(part => part.kind !== 'slice' || isFirstLease(group, part.slice))
+  const journals = name === WORKERS ? stream.queue?.journals : null
+  const areLeased = sliced.every(
+    part =>
+      part.kind !== 'slice' || (isFirstLease(group, part.slice) && !journals?.hasAnyOf(part.slice)),
+  )
   const parts = areLeased ? sliced : entries.items
   const last = at.level < PARTITIONS_LEVEL ? -1 : parts.length - 1
+  const deliverable = integer(last < 0 ? 0 : deliverableOf(found, null, at))
   const ending = (id: StreamId): Reply[] => [
-    integer(deliverableOf(found, null, at)),
-    integer(Number(runsAlone(group, id, at))),
+    deliverable,
+    integer(Number(runsAlone(found, id, at))),
     integer(group.management?.settings.consumerTtl ?? 0),
   ]
   return replyOfParts(
@@ -81,6 +88,7 @@ export function withLeases(
       if (id?.kind !== 'id' || fields === undefined) return part
       const deliveries = pending.seek(id.id) ? pending.wide(PENDING_COUNT) : 0
       const items = [id, fields, integer(deliveries), lease, timeout]
+      if (journals?.has(inQueue(id.id))) return array([...items, ...ending(id.id), ONE])
       return array(i === last ? items.concat(ending(id.id)) : items)
     }),
   )

@@ -22,6 +22,7 @@ import { settle } from '../delivery/settle.ts'
 import { type DeliveryStep, ROW_WORK, TaskBudget } from '../delivery/step.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import type { InGroup } from '../journal/attempts.ts'
 import { forgetPassedSkips } from '../lineage.ts'
 import { entryReply } from '../stream.ts'
 import { equalIds, type StreamId } from '../stream-id.ts'
@@ -88,8 +89,8 @@ export class ManagedRead {
   }
 
   #begin(allowed: number): void {
-    const { group, consumer, at } = this.#reading
-    this.#left = !this.#options.noAck && mustFinish(group, consumer, at) ? 0 : allowed
+    const { consumer, at } = this.#reading
+    this.#left = !this.#options.noAck && mustFinish(this.#reading, consumer, at) ? 0 : allowed
   }
 
   /** @returns how many entries it has delivered */
@@ -164,10 +165,10 @@ export class ManagedRead {
 
   /** The entry `id`, which is first in line. A last attempt ends the read, and waits unless it is the first entry. */
   #unlessAlone(id: StreamId | null): StreamId | null {
-    const { stream, group, consumer, budget, at } = this.#reading
-    if (id === null || this.#options.noAck || !isLastAttempt(group, id, at)) return id
+    const { stream, consumer, budget, at } = this.#reading
+    if (id === null || this.#options.noAck || !isLastAttempt(this.#reading, id, at)) return id
     if (!stream.has(id) || hasExpired(stream, id, at.now)) return id
-    this.isAlone = budget.entries === 0 && !mustFinish(group, consumer, at)
+    this.isAlone = budget.entries === 0 && !mustFinish(this.#reading, consumer, at)
     this.#left = this.isAlone ? 1 : 0
     return this.isAlone ? id : null
   }
@@ -219,14 +220,15 @@ export function claimsNothing({ management }: Group, minIdle: Ms): boolean {
 
 /** When CLAIM `minIdle` will find an entry in a managed group if nothing else changes; null: never. */
 export function nextIdle(
-  group: Group,
+  of: InGroup,
   consumer: Consumer | null,
   minIdle: Ms,
   at: ApplyContext,
 ): Ms | null {
+  const { group } = of
   // A change that lets the consumer have an entry wakes it.
   if (allowanceOf(group, consumer, at.now) === 0) return null
-  if (consumer !== null && mustFinish(group, consumer, at)) return null
+  if (consumer !== null && mustFinish(of, consumer, at)) return null
   const [oldest] = group.order.leases(0, Number.POSITIVE_INFINITY, 1)
   return oldest === undefined ? null : oldest.time + minIdle
 }

@@ -197,7 +197,9 @@ function refusalOf(
   const ends = args.ids.some(id => {
     const deliveries = deliveriesOf(step, managed.group, args, id)
     return (
-      deliveries !== null && isFinal(managed.management, cause, deliveries) && step.stream.has(id)
+      deliveries !== null &&
+      isFinal(step, managed, id, { cause, deliveries }) &&
+      step.stream.has(id)
     )
   })
   if (ends && step.at.taking.isSpent) return transactionFull
@@ -224,7 +226,7 @@ function failuresBytes(
     const attempt = attemptAt(step, managed, id, failure)
     // It may become pending, and be noted among the failing and the finished entries.
     bytes += PENDING_BYTES + 2 * attemptBytes(attempt)
-    if (isFinal(managed.management, cause, deliveries))
+    if (isFinal(step, managed, id, { cause, deliveries }))
       bytes += letterBytes(step, managed, entry, attempt)
   }
   return bytes
@@ -244,7 +246,7 @@ function nackManaged(step: DeliveryStep, managed: Managed, args: Nack, argv: Arg
   for (const id of args.ids) {
     const deliveries = deliveriesOf(step, group, args, id)
     if (deliveries === null) continue
-    const error = isFinal(managed.management, cause, deliveries) ? finalError : retryError
+    const error = isFinal(step, managed, id, { cause, deliveries }) ? finalError : retryError
     if (!group.pending.seek(id)) {
       step.state.shared.growth.take(PENDING_BYTES)
       group.releaseNew(id, deliveries)

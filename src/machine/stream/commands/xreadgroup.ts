@@ -183,7 +183,7 @@ function waitFor(
     const due =
       group.management === null
         ? nextDue(source, minIdle)
-        : nextIdle(group, group.consumer(args.consumer), minIdle, at)
+        : nextIdle(source, group.consumer(args.consumer), minIdle, at)
     spareIndex(state, group)
     if (due === null) source.group.isAwaited = true
     else first = Math.min(first, due)
@@ -214,7 +214,7 @@ function withoutMemory(state: Keyspace, args: XreadgroupArgs, at: ApplyContext):
 function inTurn(sources: Source[], args: XreadgroupArgs, at: ApplyContext): Source[] {
   if (sources.length === 1 || args.noAck || sources.some(({ after }) => after !== 'new'))
     return sources
-  const first = sources.find(({ group }) => goesAlone(group, at))
+  const first = sources.find(source => goesAlone(source, at))
   return first === undefined ? sources : [first, ...sources.filter(other => other !== first)]
 }
 

@@ -4,6 +4,7 @@
 // readers, which time may have served, and sets the alarm anew.
 
 import type { Argv } from '../../../base/argv.ts'
+import type { Database } from '../../../base/database.ts'
 import { type Level, RECLAIM_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms, Term } from '../../../base/types.ts'
@@ -14,6 +15,8 @@ import { StoredRun } from '../extents/stored-run.ts'
 import type { Group } from '../groups/group.ts'
 import { tasksOfTable } from '../jobs/table/commands.ts'
 import { sweepLimits } from '../jobs/table/sweep.ts'
+import { cellsKeyOf, queueOfTable } from '../jobs/table/table-key.ts'
+import type { Route } from '../journal/unsent-letters.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
 import { backlogNameOf } from '../tenants/names.ts'
@@ -31,6 +34,8 @@ const LOOKS_MAX = 500
 const PRODUCERS_A_LOOK = 16
 /** Records of a table that count as one look if they are swept. */
 const RECORDS_A_LOOK = 32
+/** Routes of letters that count as one look. */
+const ROUTES_A_LOOK = 16
 /** Jobs of a backlog that count as one look if they are moved, and their bytes. */
 const REFILLED_A_LOOK = 4
 const REFILLED_BYTES_A_LOOK = 4 * 1024
@@ -58,6 +63,8 @@ export interface AlarmEnv extends ArrivalEnv {
   /** null: recurring entries with cron rules end after their next occurrence. */
   readonly calendar: Calendar | null
   readonly nextAlarm: Ms
+  /** Hears each second of the letters that are due, and at once of new ones. It must not act within the call. */
+  readonly onLetters: ((database: Database, queue: string, routes: readonly Route[]) => void) | null
   clusterLevel(): Level
   prefetchOwn(command: Argv, now: Ms): void
 }
@@ -178,12 +185,25 @@ export class AlarmClock {
 
   #lookAfterTable(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {
     const tasks = tasksOfTable(key, stream, pass.now)
+    const lettersAt = this.#lookAfterLetters(keyspace, key, pass)
     if (typeof tasks === 'number') {
-      keyspace.alarms.set(key, tasks)
+      keyspace.alarms.set(key, Math.min(tasks, lettersAt))
       return
     }
     pass.looks += Math.min(stream.length, tasks.length * sweepLimits.stepRecords) / RECORDS_A_LOOK
     for (const task of tasks) pass.commands.push(commandIn(keyspace, task))
+  }
+
+  /** @param key of a table @returns when to look again */
+  #lookAfterLetters(keyspace: Keyspace, key: string, pass: Pass): Ms {
+    const queue = queueOfTable(key)
+    const stream = queue !== null && key === cellsKeyOf(queue) ? keyspace.inspect(queue) : null
+    const letters = stream?.type === 'stream' ? stream.queue?.letters : null
+    if (queue === null || !letters?.size) return Number.POSITIVE_INFINITY
+    const routes = letters.dueRoutes(pass.now)
+    pass.looks += routes.length / ROUTES_A_LOOK
+    this.#machine.onLetters?.(keyspace.number, queue, routes)
+    return pass.now + LOST_MS
   }
 
   #lookAfterBacklog(keyspace: Keyspace, key: string, stream: Stream, pass: Pass): void {

@@ -9,6 +9,7 @@ import type { ErrorReply } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
 import { moveJob } from '../jobs/transitions.ts'
+import { attemptsOf } from '../journal/attempts.ts'
 import type { StreamEntry } from '../stream.ts'
 import { formatId, type Half, type StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf, type DeliveryAttempt } from './attempts.ts'
@@ -58,10 +59,16 @@ export type DeliveryFailure = {
   readonly error?: string
 }
 
-export function isFinal({ settings }: Management, cause: FailureCause, deliveries: Half): boolean {
-  return (
-    cause === 'rejected' || (settings.maxDeliveries > 0 && deliveries >= settings.maxDeliveries)
-  )
+/** Whether this failure makes the entry `id` a dead letter. */
+export function isFinal(
+  { stream }: DeliveryStep,
+  { group, management }: Managed,
+  id: StreamId,
+  { cause, deliveries }: Pick<DeliveryFailure, 'cause' | 'deliveries'>,
+): boolean {
+  const { maxDeliveries } = management.settings
+  if (cause === 'rejected') return true
+  return maxDeliveries > 0 && attemptsOf({ stream, group }, id, deliveries) >= maxDeliveries
 }
 
 /** The group's dead-letter stream, or why it cannot take an entry. */
@@ -124,7 +131,8 @@ export function giveBack(
     return
   }
   const lanes = group.management?.lanes
-  const isLast = lanes?.turns && delay === 0 && runsAlone(group, id, step.at)
+  const isLast =
+    lanes?.turns && delay === 0 && runsAlone({ stream: step.stream, group }, id, step.at)
   group.pending.seek(id)
   group.releaseHere(id, deliveries, delay === 0 ? 0 : from + delay)
   if (isLast) lanes.turns?.refund(lanes.tenantOf(id))
@@ -146,7 +154,7 @@ export function failEntry(
   const { group, management } = managed
   const { cause, deliveries, error = '' } = failure
   const entry = step.stream.get(id)
-  const ends = entry !== null && isFinal(management, cause, deliveries)
+  const ends = entry !== null && isFinal(step, managed, id, failure)
   const attempt = attemptAt(step, managed, id, failure)
   const { growth } = step.state.shared
   const bytes = ends
@@ -172,7 +180,10 @@ export function failEntry(
       growth.takesExtra(error.length)
     )
       management.attempts.explain(id, error)
-    const delay = failure.delay ?? backoffAfter(management.settings, Number(deliveries))
+    const attemptCount = Number(
+      attemptsOf({ stream: step.stream, group }, id, deliveries) || deliveries,
+    )
+    const delay = failure.delay ?? backoffAfter(management.settings, attemptCount)
     giveBack(step, group, id, deliveries, failure.at, delay)
     return null
   }

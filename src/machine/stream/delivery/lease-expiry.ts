@@ -5,7 +5,7 @@ import { outOfMemory } from '../../replies/refusals.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { failEntry, type Managed, REFUSED_RETRY_MS, restamp } from './failing.ts'
-import { park } from './last-attempt.ts'
+import { noteOver } from './last-attempt.ts'
 import { firstLease, futureLease } from './leases.ts'
 import type { DeliveryStep } from './step.ts'
 import { lacksMemory } from './target.ts'
@@ -43,6 +43,6 @@ export function endLeases(step: DeliveryStep, managed: Managed, by: 'reader' | '
     if (at.level >= FAILURES_LEVEL && group.pending.seek(id))
       moveJob(step, { kind: 'renewal', group, entryId: id, time: since })
     restamp(group, id, since)
-    if (at.level >= UNDO_LEVEL && park(management, id, deliveries)) step.state.wake(step.key)
+    if (at.level >= UNDO_LEVEL && noteOver(management, id, deliveries)) step.state.wake(step.key)
   }
 }

@@ -76,6 +76,7 @@ export class SeriesAcks {
     const { queue, delivery } = this.#step.stream
     const { management } = this.#group
     if (queue?.renewals.hasAnyOf(series) || delivery?.ends.hasAnyOf(series)) return true
+    if (queue?.journals?.hasAnyOf(series)) return true
     if (management === null) return false
     const { settings, lanes, renewals, attempts } = management
     if (this.#group.turns !== null) return true
@@ -83,12 +84,14 @@ export class SeriesAcks {
     return attempts.failing.hasAnyOf(series)
   }
 
-  /** A job with an `id` has a record to update, which a listener must hear of in its turn. */
+  /** A job with an `id` has a record to update, which a listener must hear of in its turn. A child has a letter. */
   #addJobs(series: IdSeries): void {
     const step = this.#step
     const slices = this.#slicesOf(series)
     const withIds = slices.filter(slice => countNamed(slice, JOB_FIELDS.id) > 0)
-    if (slices.length === 0 || (withIds.length > 0 && step.state.shared.listener !== null)) {
+    const isHeard = withIds.length > 0 && step.state.shared.listener !== null
+    const hasChildren = withIds.some(slice => countNamed(slice, JOB_FIELDS.parent) > 0)
+    if (slices.length === 0 || isHeard || hasChildren) {
       this.#addEach(series)
       return
     }

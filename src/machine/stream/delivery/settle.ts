@@ -9,9 +9,10 @@ import type { Entries } from '../entry-pass.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { hasJobs, type JobResult, moveJob } from '../jobs/transitions.ts'
+import { inQueue } from '../journal/journals.ts'
 import type { StreamId } from '../stream-id.ts'
 import { attemptBytes, attemptOf } from './attempts.ts'
-import { type Fence, isFencedOff, workerOf } from './fence.ts'
+import { type Fence, isFencedOff, isOwnAttempt, workerOf } from './fence.ts'
 import { PENDING_BYTES } from './growth.ts'
 import { removeIfSettled } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
@@ -54,6 +55,9 @@ export function acknowledge(
 ): boolean {
   if (!group.pending.seek(id) || isFencedOff(group, fence)) return false
   if (hasJobs(step, group)) {
+    // A handler that has lost its lease is refused its cells, and may have returned without them.
+    const isLate = fence !== null && !isOwnAttempt(group, fence)
+    if (isLate && step.stream.queue?.journals?.has(inQueue(id))) return false
     const worker = workerOf(group, fence)
     moveJob(step, { kind: 'ack', group, entryId: id, entry: entries.get(id), worker, sent: result })
   }

@@ -11,7 +11,7 @@ import { runScript } from '../../scripts/commands/scripts.ts'
 import { keyCountOf, WORD } from '../../scripts/script-run.ts'
 import { laterKeyOf } from '../delivery/companions.ts'
 import { mayNameIds } from '../jobs/table/id-keys.ts'
-import { tableKeyOf } from '../jobs/table/table-key.ts'
+import { cellsKeyOf, tableKeyOf } from '../jobs/table/table-key.ts'
 import type { Stream } from '../stream.ts'
 
 /** A table answers these for the keys of its ids (jobs/table/id-keys.ts). */
@@ -40,7 +40,7 @@ export function readsUnforeseen(spec: CommandSpec, command: Argv): boolean {
   return spec.group === 'stream' || spec.name === 'dump'
 }
 
-/** The streams among the keys of a command, and those of their delayed entries and ids if it may use them. */
+/** The streams among the keys of a command, and those of their delayed entries and tables if it may use them. */
 export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv): Stream[] {
   const words =
     spec === runScript
@@ -49,7 +49,11 @@ export function streamsOf(keyspace: Keyspace, spec: CommandSpec, command: Argv):
   const keys = words.map(word => command.key(word))
   const mayDelay =
     spec === runScript || spec.name.startsWith('xadd') || spec.name.startsWith('xjob|')
-  const companions = keys.flatMap(key => [mayDelay ? laterKeyOf(key) : null, tableKeyOf(key)])
+  const companions = keys.flatMap(key => [
+    mayDelay ? laterKeyOf(key) : null,
+    tableKeyOf(key),
+    cellsKeyOf(key),
+  ])
   return keys.concat(companions.filter(key => key !== null)).flatMap(key => {
     const value = keyspace.inspect(key)
     return value?.type === 'stream' ? value : []

@@ -1,7 +1,8 @@
 // Retries and removes one job.
 
-import { SHARED_QUEUES_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
-import { type ApplyContext, isError } from '../../command.ts'
+import { JOURNAL_LEVEL, SHARED_QUEUES_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
+import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { arriveNow } from '../delivery/due-entries.ts'
 import { giveBack } from '../delivery/failing.ts'
@@ -9,8 +10,13 @@ import { idOf } from '../delivery/notes.ts'
 import { redrive } from '../delivery/redrive.ts'
 import { entriesRemoved, trimAndReschedule } from '../delivery/reschedule.ts'
 import { settle } from '../delivery/settle.ts'
-import { type DeliveryStep, stepOn } from '../delivery/step.ts'
-import { remove } from '../delivery/target.ts'
+import { type DeliveryStep, stepOn, TaskBudget } from '../delivery/step.ts'
+import { remove, targetOf } from '../delivery/target.ts'
+import { foreseeCancel, foreseeDeletion } from '../extents/forecasts.ts'
+import { foreseeRecall } from '../journal/job-events.ts'
+import { journalsOf } from '../journal/journal.ts'
+import { placeOf } from '../journal/journals.ts'
+import { linkOf } from '../journal/parent-link.ts'
 import type { Stream } from '../stream.ts'
 import { equalIds } from '../stream-id.ts'
 import { tenantAt } from '../tenants/tenant-name.ts'
@@ -103,11 +109,9 @@ function isReplayed({ state, key }: JobQueue, job: FoundJob, at: ApplyContext): 
   return record?.location === 'done' && equalIds(record.entryId, entryId)
 }
 
-export function removeEntry(
-  queue: JobQueue,
-  { location, entryId }: JobLocation,
-  at: ApplyContext,
-): void {
+export function removeEntry(queue: JobQueue, job: FoundJob, at: ApplyContext): void {
+  const { location, entryId } = job
+  noteDeletion(queue, job, at)
   const step = stepAt(queue, location, at)
   const { group } = queue
   remove(step, entryId)
@@ -121,4 +125,32 @@ export function removeEntry(
   if (tenantAt(location) !== null) step.state.alarms.advance(step.key, at.now)
   if (location === 'queue') removeFromFurtherGroups(step, entryId)
   entriesRemoved(step)
+}
+
+/** The queue's own stream keeps the letter to a parent, and a delayed child may be older than that stream. */
+function noteDeletion({ state, key, groupName }: JobQueue, job: FoundJob, at: ApplyContext): void {
+  const entry = job.fields
+  if (at.level < JOURNAL_LEVEL || groupName !== WORKERS || entry === null) return
+  if (linkOf(entry) === null && journalsOf(state, key)?.has(placeOf(job)) !== true) return
+  const step = targetOf({ state, at, budget: new TaskBudget() }, key)
+  if (!isError(step)) moveJob(step, { kind: 'deletion', job, entry })
+}
+
+/** Asks for what the retry or the removal of the job at `found` reads, beside its record. @returns its stream's key */
+export function foreseeAction(
+  state: Keyspace,
+  key: string,
+  groupName: string,
+  found: JobLocation,
+  at: Forecasting,
+): string {
+  const value = state.inspect(key)
+  const group = value?.type === 'stream' ? value.groups.get(groupName) : undefined
+  const own = keyAt(key, group ?? null, found.location, groupName) ?? ''
+  // Many removals of one batch may together empty a block, or the part of a stream that is in memory.
+  foreseeCancel(state, own, found.entryId, at)
+  if (found.location !== 'later') foreseeDeletion(state, own, found.entryId, at.now)
+  foreseeDeletion(state, key, null, at.now)
+  if (groupName === WORKERS) foreseeRecall(state, key, found)
+  return own
 }

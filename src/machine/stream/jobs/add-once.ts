@@ -6,12 +6,14 @@ import { type ApplyContext, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { array, fail, ONE, type Reply, text, ZERO } from '../../replies/reply.ts'
 import { Text } from '../../string/text.ts'
+import { journalsOf } from '../journal/journal.ts'
 import type { JobLocation } from './job-record.ts'
 import { locationReply, locationText } from './location-text.ts'
 import { locationIn, type NewJob, periodsOf } from './new-job.ts'
 import { setText } from './queue-keys.ts'
-import { idKeyOf, recordKeyOf } from './record.ts'
-import { forgetInTable, isTakenIn } from './records.ts'
+import { decodeRecord, idKeyOf, recordKeyOf } from './record.ts'
+import { presenceOf } from './record-expiry.ts'
+import { forgetInTable, hasJournal, isTakenIn } from './records.ts'
 import { TableAdd } from './table/adding.ts'
 import { JobTable } from './table/job-table.ts'
 import { tableKeyOf } from './table/table-key.ts'
@@ -40,6 +42,8 @@ export function addOnce(
   if (id === '') return needsId
   if (recordKeyOf(key, id) === null)
     return at.level < SHARED_QUEUES_LEVEL ? noRecordKey : unfitId(key, id)
+  const begun = job.options === null ? begunWithString(state, key, id) : null
+  if (begun !== null) return array([locationReply(begun), ONE])
   if (job.usesTable || job.options !== null)
     return tableKeyOf(key) === null ? takesNoIds : new TableAdd(state, job, at).run(append)
   const idKey = idKeyOf(key, id) as string
@@ -59,6 +63,15 @@ export function addOnce(
   setText(state, idKey, new Text(name), takenUntil)
   moveJob({ state, key, at }, { kind: 'add', id, to: location, rememberMs, readyAt })
   return array([text(name), ZERO])
+}
+
+/** The job with this `id`, if it has a journal and its record is a string. Its id key may have expired. */
+function begunWithString(state: Keyspace, key: string, id: string): JobLocation | null {
+  if (!journalsOf(state, key)?.size) return null
+  const record = decodeRecord(key, state.peek(recordKeyOf(key, id) as string))
+  return record && hasJournal(state, key, record) && presenceOf(state, { queue: key, id, record })
+    ? record
+    : null
 }
 
 function unfitId(queue: string, id: string): Reply {

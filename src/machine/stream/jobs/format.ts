@@ -19,6 +19,7 @@ export const JOB_FIELDS = {
   replace: 'id-replace',
   request: 'id-request',
   tenant: '@tenant',
+  parent: '@parent',
 } as const
 
 /**

@@ -11,7 +11,7 @@ import { backlogNameOf } from '../tenants/names.ts'
 import { WORKERS } from './format.ts'
 import { holdsLocation } from './new-job.ts'
 import { decodeRecord, ownedRecordOf } from './record.ts'
-import { tableKeyOf } from './table/table-key.ts'
+import { queueOfTable } from './table/table-key.ts'
 
 /** Entries that one `Ownership` looks at, beside the newest of each stream. */
 const ENTRIES_MAX = 2_000
@@ -39,7 +39,7 @@ export class Ownership {
   /** @param suffix what follows the prefix of the queue's companions in `key` */
   ownerOf(key: string, suffix: string): Owner {
     const value = this.#state.inspect(key)
-    if (key === tableKeyOf(this.#queue) || backlogNameOf(key)?.queue === this.#queue)
+    if (queueOfTable(key) === this.#queue || backlogNameOf(key)?.queue === this.#queue)
       return value?.type === 'stream' ? 'queue' : 'other'
     if (suffix.startsWith('job:')) return decodeRecord(this.#queue, value) ? 'queue' : 'other'
     if (suffix.startsWith('id:')) return holdsLocation(value) ? this.#ownerOfId(key) : 'other'

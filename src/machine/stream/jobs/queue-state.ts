@@ -6,9 +6,17 @@
 //   removed  := 3, rows                                              (from SHARED_QUEUES_LEVEL on)
 //   done     := 4, list of the jobs of latest-done.ts                (from SHARED_QUEUES_LEVEL on)
 //   tenants  := 5, a part of tenants/queue-tenants.ts                (from TENANTS_LEVEL on)
+//   journals := 6, a part of journal/journals.ts                     (from JOURNAL_LEVEL on)
+//   letters  := 7, a part of journal/unsent-letters.ts               (from JOURNAL_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
-import { LEVELS, type Level, SHARED_QUEUES_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
+import {
+  JOURNAL_LEVEL,
+  LEVELS,
+  type Level,
+  SHARED_QUEUES_LEVEL,
+  TENANTS_LEVEL,
+} from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
@@ -22,6 +30,8 @@ import {
 import { ATTEMPT_TEXT_MAX } from '../delivery/attempts.ts'
 import { RENEWAL_WORDS, Renewals } from '../delivery/renewals.ts'
 import type { Groups } from '../groups/groups.ts'
+import { Journals } from '../journal/journals.ts'
+import { UnsentLetters } from '../journal/unsent-letters.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
 import type { StreamId } from '../stream-id.ts'
 import { QueueTenants } from '../tenants/queue-tenants.ts'
@@ -54,6 +64,8 @@ const GROUPS = 2
 const REMOVED = 3
 const DONE = 4
 const TENANTS = 5
+const JOURNALS = 6
+const LETTERS = 7
 const GROUP_BYTES = 128
 
 /** What the workers of one group have given. */
@@ -75,6 +87,9 @@ export class QueueState {
   latestDone = new LatestDone()
   /** Null: it has had neither a job of a tenant nor limits for them. */
   tenants: QueueTenants | null = null
+  /** Null: no job has had a journal. */
+  journals: Journals | null = null
+  letters: UnsentLetters | null = null
   #pinned = 0
   /** When the running jobs of `workers` have started. */
   renewals = new Renewals()
@@ -158,7 +173,9 @@ export class QueueState {
     const rows =
       this.renewals.memoryBytes() +
       rowsBytes(this.removed.size, ID_WORDS) +
-      (this.tenants?.memoryBytes() ?? 0)
+      (this.tenants?.memoryBytes() ?? 0) +
+      (this.journals?.memoryBytes() ?? 0) +
+      (this.letters?.memoryBytes() ?? 0)
     return OVERHEAD_BYTES + rows + this.#groups.size * GROUP_BYTES + this.latestDone.memoryBytes()
   }
 
@@ -168,6 +185,8 @@ export class QueueState {
     copy.doneCount = this.doneCount
     copy.latestDone = this.latestDone.copy()
     copy.tenants = this.tenants?.copy() ?? null
+    copy.journals = this.journals?.copy() ?? null
+    copy.letters = this.letters?.copy() ?? null
     copy.removed = this.removed.copy()
     copy.#pinned = this.#pinned
     copy.renewals = this.renewals.copy()
@@ -187,6 +206,8 @@ export class QueueState {
     const groups = [...this.#groups]
     const done = this.latestDone.copy()
     const tenants = level < TENANTS_LEVEL ? undefined : this.tenants?.cut()
+    const journals = level >= JOURNAL_LEVEL && this.journals?.size ? this.journals.cut() : undefined
+    const letters = level < JOURNAL_LEVEL ? undefined : this.letters?.cut()
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
@@ -200,6 +221,8 @@ export class QueueState {
     yield* partsOfRows(REMOVED, removed)
     yield* partsOfList(DONE, done.items(), LatestDone.write)
     if (tenants !== undefined) yield* partsOfCut(TENANTS, tenants)
+    if (journals !== undefined) yield* partsOfCut(JOURNALS, journals)
+    if (letters !== undefined) yield* partsOfCut(LETTERS, letters)
   }
 
   /**
@@ -218,6 +241,14 @@ export class QueueState {
     const tag = reader.u8()
     if (knowsTenants && before !== null && tag === TENANTS)
       return before.#readTenants(reader) ?? before
+    if (knowsTenants && before !== null && tag === JOURNALS) {
+      before.journals ??= new Journals()
+      return before.journals.read(reader) ?? before
+    }
+    if (knowsTenants && before !== null && tag === LETTERS) {
+      before.letters ??= new UnsentLetters()
+      return before.letters.read(reader) ?? before
+    }
     if (isShared && before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
     if (isShared && before !== null && tag === REMOVED)
       return readRows(reader, ID_WORDS, id => before.#adoptRemoved(id)) ?? before

@@ -8,12 +8,13 @@ import type { Database } from '../../../base/database.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { KeyRecord } from '../../keys/key-record.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { readNotes } from '../delivery/notes.ts'
+import { type EntryFields, readNotes } from '../delivery/notes.ts'
 import { StoredRun } from '../extents/stored-run.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { scopedIdOf } from '../tenants/names.ts'
 import { jobIdOf } from './format.ts'
+import type { JobLocation } from './job-record.ts'
 import { hasPassed, inspectStreamAt } from './queue-keys.ts'
 import { isUnfinishedRecord, type OwnedRecord, ownedRecordOf, RENEWAL_MS_MIN } from './record.ts'
 
@@ -41,7 +42,18 @@ export function expiryInLoad(key: Key, expiry: Ms, now: Ms): Ms {
 
 /** Whether the job of a record exists, as far as memory tells. */
 export function presenceOf(state: Keyspace, { queue, id, record }: OwnedRecord): boolean | OnDisk {
-  const { location, entryId } = record
+  const hasId = (fields: EntryFields): boolean =>
+    jobIdOf(fields) === id || scopedIdOf(fields) === id
+  return entryPresenceOf(state, queue, record, hasId)
+}
+
+/** Whether an unfinished job that `fits` has this entry, as far as memory tells. */
+export function entryPresenceOf(
+  state: Keyspace,
+  queue: string,
+  { location, entryId }: JobLocation,
+  fits: (fields: EntryFields) => boolean,
+): boolean | OnDisk {
   const stream = inspectStreamAt(state, queue, location)
   if (stream === null || stream.length === 0 || compareIds(entryId, stream.firstId()) < 0)
     return false
@@ -53,11 +65,7 @@ export function presenceOf(state: Keyspace, { queue, id, record }: OwnedRecord):
       entry !== null && (location === 'later' || location === 'dead')
         ? readNotes(entry)?.own
         : entry
-    return (
-      fields !== null &&
-      fields !== undefined &&
-      (jobIdOf(fields) === id || scopedIdOf(fields) === id)
-    )
+    return fields !== null && fields !== undefined && fits(fields)
   }
   if (location === 'later') return stream.delivery?.ends.of(entryId)?.kind === 'arrives'
   return compareIds(entryId, stream.maxDeletedId) > 0 || { stream, run, entryId }

@@ -3,13 +3,16 @@
 import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { EntryFields } from '../delivery/notes.ts'
+import { journalsOf } from '../journal/journal.ts'
+import { placeOf } from '../journal/journals.ts'
 import { scopedIdOf } from '../tenants/names.ts'
 import { jobIdOf } from './format.ts'
-import type { JobRecord } from './job-record.ts'
+import type { JobLocation, JobRecord } from './job-record.ts'
 import { holdsLocation } from './new-job.ts'
 import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from './record.ts'
 import { presenceOf } from './record-expiry.ts'
 import { JobTable } from './table/job-table.ts'
+import { cellsKeyOf } from './table/table-key.ts'
 import type { TableRecord } from './table/table-record.ts'
 
 /** The name under which `queue` has the record of the job `entry`. Only a table tells tenants apart. */
@@ -46,10 +49,16 @@ export function isKnown(state: Keyspace, queue: string, record: TableRecord): bo
   return record.keptUntil > state.shared.expiryNow || hasEntry(state, queue, record)
 }
 
+/** A job with a journal keeps its `id` for as long as it exists. */
+export function hasJournal(state: Keyspace, queue: string, job: JobLocation): boolean {
+  return job.location !== 'done' && journalsOf(state, queue)?.has(placeOf(job)) === true
+}
+
 /** Whether the record makes another job with its id a duplicate. */
 export function isTakenIn(state: Keyspace, queue: string, record: TableRecord): boolean {
   const { takenUntil, isUnique, isGone, location } = record
   if (takenUntil > state.shared.expiryNow) return true
+  if (!isGone && hasJournal(state, queue, record)) return hasEntry(state, queue, record)
   return isUnique && !isGone && location !== 'dead' && hasEntry(state, queue, record)
 }
 
@@ -108,7 +117,7 @@ export function wakeWaiters(state: Keyspace, queue: string, id: string): void {
 /** False: the slot of `queue` has no key beside its streams, so none of its ids is a string. */
 export function mayHaveStrings(state: Keyspace, table: JobTable, queue: string): boolean {
   const prefix = (idKeyOf(queue, '') as string).slice(0, -'id:'.length)
-  const streams = [queue, `${prefix}later`, `${prefix}dead:workers`]
-  const known = streams.filter(key => state.recordOf(key) !== null).length
+  const streams = [queue, `${prefix}later`, `${prefix}dead:workers`, cellsKeyOf(queue) ?? '']
+  const known = streams.filter(key => key !== '' && state.recordOf(key) !== null).length
   return state.store.slots.count(state.recordOf(table.key)?.slot ?? 0) > known + 1
 }

@@ -1,6 +1,6 @@
 // The life of a job. Whatever moves or ends a job tells `moveJob`, which updates the job's record, the queue's trail
-// and its counts in the same log entry. A record changes only if it names the very entry, since a later job may have
-// its `id`.
+// and its counts in the same log entry, as well as the job's journal and the letter to its parent. A record changes only
+// if it names the very entry, since a later job may have its `id`.
 //
 //   From      Event               To                   New entry
 //   nothing   add                 waiting or delayed   in the queue, in a backlog, or in `{q}:later`
@@ -14,10 +14,11 @@
 //   pending   ack, acks           done
 //   pending   death               dead                 in the group's dead letters
 //   dead      retry               waiting              in the queue
-//   any       removal             nothing
+//   any       deletion, removal   nothing
 //
 // A pending job is running, or waits for its next attempt. A pause follows a failure, a release, or a retry that ends a
-// backoff. A delivery changes only the pending row, so it needs no event.
+// backoff, and it parks a job. A delivery changes only the pending row, so it needs no event. The deletion of a job's
+// entry comes before the removal of its `id`.
 //
 // Nothing here asserts the state before an event, because XCLAIM and XGROUP SETID let clients produce any sequence.
 // Trims, XDEL and DEL are no events: the job is then unknown, and its `id` stays taken.
@@ -40,6 +41,9 @@ import { Renewals } from '../delivery/renewals.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import type { ChildOutcome } from '../journal/format.ts'
+import { endJournal, moveJournal, tellParent, unpark } from '../journal/job-events.ts'
+import { withoutResult } from '../journal/letters.ts'
 import { addSkips } from '../lineage.ts'
 import { compareIds, equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { tenantsOf } from '../tenants/configuring.ts'
@@ -62,7 +66,7 @@ import {
 } from './records.ts'
 import { skipsOfRetries } from './replay.ts'
 import { AlikeRecords } from './table/alike-records.ts'
-import { JobTable, LOOK_MS } from './table/job-table.ts'
+import { FULL_TABLE_BYTES, JobTable, LOOK_MS } from './table/job-table.ts'
 import { newTableRecord, type TableRecord } from './table/table-record.ts'
 import { Trail } from './trail.ts'
 
@@ -125,6 +129,7 @@ type EntryEvent =
   | Acks
   | Death
   | Retry
+  | { readonly kind: 'deletion'; readonly job: JobLocation; readonly entry: EntryFields }
   /** Follows the retries of one command, if the group's replay has yet to reach an entry that died. */
   | { readonly kind: 'retries-in-replay'; readonly groupName: string; readonly group: Group }
 
@@ -137,9 +142,7 @@ type OnStream = Pick<DeliveryStep, 'stream' | 'at'>
 const NO_RESULT: JobResult = { result: '', error: '' }
 const NOT_SENT: JobResult = { result: '', error: 'its worker has sent none' }
 const NO_MEMORY: JobResult = { result: '', error: 'memory was full' }
-
-/** On a full node, an ack writes no record once so much of the table waits for the disk. */
-const FULL_TABLE_BYTES = 32 * 1024 * 1024
+const REMOVED: ChildOutcome = { state: 'removed', text: 'it was removed' }
 
 const ANONYMOUS_MS: Ms = 1
 
@@ -180,6 +183,7 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
       break
     case 'pause':
       storeProgress(step, event, '', event.until)
+      if (step.stream.queue?.journals && hasJobs(step, event.group)) unpark(step, event.entryId)
       break
     case 'ack':
       finish(step, event)
@@ -193,6 +197,10 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
     case 'retry':
       retry(step, event)
       break
+    case 'deletion':
+      endJournal(step, event.job, true)
+      tellParent(step, event.entry, () => REMOVED)
+      break
     case 'retries-in-replay': {
       const { groupName, group } = event
       addSkips(step.stream, groupName, group.lastId, skipsOfRetries(step, groupName, group))
@@ -201,6 +209,13 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
     case 'removal':
       forget(step, event.id)
   }
+}
+
+/** What a child that is done tells its parent. A plain XACK sends no result, and then none is missing. */
+export function outcomeOfDone({ result, error }: JobResult): ChildOutcome {
+  return error === '' || error === NOT_SENT.error
+    ? { state: 'done', text: result }
+    : withoutResult(error)
 }
 
 /** Whether a later `replace` has missed the delayed job `entry`, because a restore had yet to bring it back. */
@@ -235,6 +250,7 @@ function enterQueue(
   const { entry, from, entryId } = moved
   // A schedule keeps its entry, and what arrives is a copy.
   if (!recurs) trailFor(step, entry)?.noteArrival(location, from, entryId, step.stream.firstId())
+  if (!recurs) moveJournal(step, { location, entryId: from }, { location: 'queue', entryId })
   if (step.at.level >= JOBS_LEVEL)
     update(step, entry, { location, entryId: from }, record =>
       Object.assign(
@@ -253,6 +269,7 @@ function passBacklog(
 ): void {
   const { state, key, stream, at } = step
   const [id, first] = [scopedIdOf(entry), { location: source, entryId: from }]
+  moveJournal(step, first, { location, entryId })
   if (id === anonymousId(locationText(first))) {
     const record = newTableRecord(id, { location, entryId }, ANONYMOUS_MS, at.now)
     Object.assign(record, { takenUntil: 0, addedAt: Math.min(Number(from.ms), at.now) })
@@ -291,8 +308,11 @@ function renew(step: OnStream, { group, entryId, time }: Renewal): void {
 function finish(step: DeliveryStep, ack: Ack): void {
   noteDuration(step, ack, 1)
   // The record of a job without an `id` has no outcome to tell, and the sweep finds that its job is gone.
-  if (ack.entry !== null && jobIdOf(ack.entry) !== '')
+  if (ack.entry !== null && jobIdOf(ack.entry) !== '') {
     noteDone(step, ack, ack.entry, recordsOf(step))
+    tellParent(step, ack.entry, () => outcomeOfDone(ack.sent ?? NOT_SENT))
+  }
+  endJournal(step, { location: 'queue', entryId: ack.entryId }, false)
   queueStateOf(step.stream).noteDone(ack.entryId)
 }
 
@@ -392,6 +412,8 @@ function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: D
     record.location = 'dead'
     record.entryId = letterId
   })
+  moveJournal(step, { location: 'queue', entryId }, { location: 'dead', entryId: letterId })
+  tellParent(step, entry, () => ({ state: 'dead', text: attempt.reason }))
 }
 
 function retry(step: DeliveryStep, event: Retry): void {

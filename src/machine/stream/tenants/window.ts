@@ -4,6 +4,7 @@
 
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
+import { WORKERS } from '../jobs/format.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, earlierId, laterId } from '../stream-id.ts'
 import type { QueueTenants } from './queue-tenants.ts'
@@ -36,26 +37,34 @@ export function roomIn(stream: Stream, tenant: string, purpose: Purpose): number
     : groups.managed.map(([, each]) => each)) {
     if (compareIds(group.lastId, front) < 0) continue
     const unread = compareIds(group.lastId, top) < 0 ? stream.length : 0
-    room = Math.max(room, roomFor(tenants, tenant, group, unread, purpose))
+    const parked = groups.is(WORKERS, group) ? (stream.queue?.journals?.parkedCount ?? 0) : 0
+    room = Math.max(room, roomFor(tenants, tenant, group, unread, purpose, parked))
   }
   return room < 0 ? roomFor(tenants, tenant, null, stream.length, purpose) : room
 }
 
-/** @param unreadMax the group has at most so many entries before it */
+/**
+ * @param unreadMax the group has at most so many entries before it
+ * @param parked    jobs that may wait for weeks, and must hold up no other. No row tells whose they are
+ */
 function roomFor(
   tenants: QueueTenants,
   name: string,
   group: Group | null,
   unreadMax: number,
   purpose: Purpose,
+  parked = 0,
 ): number {
   const { jobs, stalledJobs, crowd, crowdedJobs } = windowLimits
-  const known = (group?.passedCount ?? 0) + (group?.releasedCount ?? 0)
+  const known = (group?.passedCount ?? 0) + Math.max(0, (group?.releasedCount ?? 0) - parked)
   const isCrowded = known + Math.min(tenants.unreadCount, unreadMax) >= crowd
   const size = isCrowded ? crowdedJobs : jobs
   const tenant = group?.turns?.named(name)
   const lined = tenant?.line.size ?? 0
-  const stalled = tenant === undefined ? 0 : tenant.rowCount - tenant.running - lined
+  const stalled =
+    tenant === undefined
+      ? 0
+      : tenant.rowCount - tenant.running - lined - Math.min(parked, tenant.retryCount)
   const excess = Math.max(0, stalled - (isCrowded ? crowdedJobs : stalledJobs))
   const waiting = Math.min(tenants.unread.get(name) ?? 0, unreadMax) + lined + excess
   if (purpose === 'drain') return waiting === 0 ? crowdedJobs : 0

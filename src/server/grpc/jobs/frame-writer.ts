@@ -5,13 +5,14 @@ import type { Ms } from '../../../base/types.ts'
 import type { LeasedJob, LeasedSeries, NodeFrame } from '../../../broker/jobs/work/frames.ts'
 import { JobServiceWorkResponse } from '../../../gen/slotcast/v1/work.ts'
 import { packedBytesMax, writePackedFields } from '../packed-fields.ts'
+import { cellMessageOf } from './cell-messages.ts'
 import { durationOrNone } from './messages.ts'
 
 /** More than the tags, lengths and numbers of one message take. */
 const TAGS_BYTES = 64
 
 export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
-  const { cancelled, warnings, ready, pingMs, partitions } = frame
+  const { cancelled, warnings, ready, pingMs, partitions, cells, servesCells } = frame
   for (const token of frame.confirmed) {
     writer.reserve(TAGS_BYTES + token.length)
     writer.text(1, token)
@@ -32,12 +33,17 @@ export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
     if ('slice' in job) writeSeries(writer, job)
     else writeJob(writer, job)
   }
-  if (ready || cancelled.length + warnings.length + partitions.length + pingMs > 0) {
+  if (
+    ready ||
+    servesCells ||
+    cells.length + cancelled.length + warnings.length + partitions.length + pingMs > 0
+  ) {
     const rest = {
       ...frame,
       confirmed: [],
       confirmedSeries: [],
       jobs: [],
+      cells: cells.map(cellMessageOf),
       ping: durationOrNone(pingMs),
     }
     const bytes = JobServiceWorkResponse.encode(rest).finish()

@@ -102,6 +102,12 @@ export function jobMessageOf(job: JobInfo): wire.Job {
       endTime: durationOrNone(endedAt),
       reason,
     })),
+    cells: job.cells.map(({ startedAt, dueAt, endedAt, ...cell }) => ({
+      ...cell,
+      startTime: durationOrNone(startedAt),
+      dueTime: durationOrNone(dueAt),
+      endTime: durationOrNone(endedAt),
+    })),
   }
 }
 

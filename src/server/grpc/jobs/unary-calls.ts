@@ -10,6 +10,7 @@ import type { TenantList } from '../../../broker/jobs/tenant-list.ts'
 import type * as wire from '../../../gen/slotcast/v1/job_service.ts'
 import { isError } from '../../../machine/command.ts'
 import { JOB_STATES } from '../../../machine/stream/jobs/format.ts'
+import type { SignalOutcome } from '../../../machine/stream/journal/signals.ts'
 import type { BrokerPort } from '../../broker-port.ts'
 import { type Handler, oneRequest } from '../call.ts'
 import { errorMessageOf } from '../failure.ts'
@@ -104,6 +105,19 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
       (caller, request: wire.JobServiceRemoveRequest, done: Done<boolean>) =>
         (request.beforeArrival ? cancel : remove)(caller, request, done),
       removed => ({ removed }),
+    ),
+    signal: unary(
+      (
+        caller,
+        { name: signal, value, ...request }: wire.JobServiceSignalRequest,
+        done: Done<SignalOutcome>,
+      ) =>
+        onJob<SignalOutcome>((_, job) => jobs.signal(caller, { ...job, signal, value }, done))(
+          caller,
+          { ...request, group: '' },
+          done,
+        ),
+      outcome => ({ outcome }),
     ),
     ...queueHandlers({ jobs }),
     ...findingHandlers({ jobs }),

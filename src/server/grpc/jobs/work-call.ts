@@ -14,11 +14,14 @@ import type { BrokerPort } from '../../broker-port.ts'
 import type { ServerCall } from '../call.ts'
 import type { ClientStream } from '../client-stream.ts'
 import { statusOf } from '../status.ts'
+import { cellRequestOf } from './cell-messages.ts'
 import { writeFrame } from './frame-writer.ts'
 import { msOf, settingsOf } from './messages.ts'
 
 /** The call is not read while so many bytes of outcomes are on their way. */
 const OUTCOME_BYTES_MAX = 2 * 1024 * 1024
+/** The same for requests for cells. They may wait for a shard, and the worker's heartbeats must get past them. */
+const CELL_BYTES_MAX = 48 * 1024 * 1024
 const STACKS_QUOTA_SHARE = 1 / 4
 
 /** Each frame is copied at once. */
@@ -84,7 +87,9 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
       token,
       elapsedMs: msOf(elapsed) ?? 0,
     }))
-    this.#work?.receive({ ...frame, started, outcomes })
+    const cells = frame.cells.map(cellRequestOf).filter(request => request !== null)
+    if (cells.length < frame.cells.length) return fail('ERR a request for a cell must have a kind')
+    this.#work?.receive({ ...frame, started, outcomes, cells })
     return null
   }
 
@@ -111,7 +116,8 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
   flush(): void {
     this.#count()
     if (this.#isEnded) return
-    this.#isPaused = (this.#work?.outcomeBytes ?? 0) > OUTCOME_BYTES_MAX
+    const { outcomeBytes = 0, cellBytes = 0 } = this.#work ?? {}
+    this.#isPaused = outcomeBytes > OUTCOME_BYTES_MAX || cellBytes > CELL_BYTES_MAX
     if (this.#isPaused) this.#call.pause()
     else this.#call.resume()
   }
@@ -164,6 +170,7 @@ function outcomeOf(
   failure: JobOutcome['failure'],
 ): Outcome {
   if (given.$case === 'done') return { kind: 'done', result: given.value }
+  if (given.$case === 'parked') return { kind: 'parked', cells: given.value.cells }
   if (given.$case === 'released') return { kind: 'released', delayMs: msOf(given.value) ?? 0 }
   if (given.$case === 'doneWithoutResult') return { kind: given.$case, reason: given.value }
   return { kind: given.$case, reason: given.value, failure: failure && encodeFailure(failure) }

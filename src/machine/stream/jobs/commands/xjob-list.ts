@@ -21,6 +21,7 @@ import {
 import { parseBetween } from '../../commands/delivery-options.ts'
 import { nameReply } from '../../commands/group-lookup.ts'
 import { FOR_EVER } from '../../delivery/group-settings.ts'
+import { foreseeJournal, journalFields } from '../../journal/commands/showing.ts'
 import { TenantFigures } from '../../tenants/figures.ts'
 import type { JobFilter } from '../filter.ts'
 import type { JobQueue } from '../job-queue.ts'
@@ -92,7 +93,9 @@ function parseList(argv: Argv): ListArgs | ErrorReply {
 function list(queue: JobQueue, args: ListArgs, at: ApplyContext): Reply {
   if ('listed' in args) {
     const { jobs, next } = new JobPage(queue, args)
-    return array([text(next ?? '0'), array(jobs.map(job => jobReply(job, at)))])
+    for (const job of jobs) foreseeJournal(queue, job)
+    const replies = jobs.map(job => jobReply(job, at, journalFields(queue, job)))
+    return array([text(next ?? '0'), array(replies)])
   }
   const { start, jobs, next, restEndedBy } = newestPage(queue, args.newest, args.count, args.filter)
   const replies = jobs.map(({ job, cursor }) => jobReply(job, at, { cursor: text(cursor) }))

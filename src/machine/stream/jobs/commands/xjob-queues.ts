@@ -54,7 +54,7 @@ import {
   storedSettingsIn,
   utf8Of,
 } from '../queue-settings.ts'
-import { tableKeyOf } from '../table/table-key.ts'
+import { cellsKeyOf, tableKeyOf } from '../table/table-key.ts'
 
 const KEYS_SCANNED_MAX = 20_000
 const PAGE_KEYS_MAX = 1_000
@@ -188,7 +188,7 @@ function drop(
 }
 
 /**
- * The stream comes first, together with its table and the delayed jobs that would make it again. Streams that the queue
+ * The stream comes first, together with its tables and the delayed jobs that would make it again. Streams that the queue
  * shares with another follow in a list of their own, if there are any.
  */
 function keysOf(
@@ -202,7 +202,7 @@ function keysOf(
   if (hasUnlistedPartitions(state, key, at)) return wrongType
   const keys = from === 0 && state.peek(key)?.type === 'stream' ? [key] : []
   const shared: string[] = []
-  const foremost = [later, tableKeyOf(key) ?? later]
+  const foremost = [later, tableKeyOf(key) ?? later, cellsKeyOf(key) ?? later]
   const candidates = from === 0 ? [...new Set(foremost)].filter(each => state.has(each)) : []
   let bytes = 0
   let rest = ''

@@ -3,6 +3,7 @@
 import type { Argv } from '../../../../base/argv.ts'
 import {
   JOBS_LEVEL,
+  JOURNAL_LEVEL,
   type Level,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
@@ -34,13 +35,23 @@ import { helpReply, nameReply } from '../../commands/group-lookup.ts'
 import { laterKeyOf } from '../../delivery/companions.ts'
 import { scheduleIn } from '../../delivery/delaying.ts'
 import { NO_RETENTION } from '../../delivery/stream-delivery.ts'
-import { foreseeCancel, foreseeDeletion } from '../../extents/forecasts.ts'
+import { foreseeAlone } from '../../extents/removals.ts'
+import { cellCommands } from '../../journal/commands/cells.ts'
+import { childrenCommand } from '../../journal/commands/child-jobs.ts'
+import { parseCellName } from '../../journal/commands/leased.ts'
+import { outcomeCommands } from '../../journal/commands/outcomes.ts'
+import { sendingCommands } from '../../journal/commands/sending.ts'
+import { cellsCommand, journalFields } from '../../journal/commands/showing.ts'
+import { valueFault } from '../../journal/errors.ts'
+import { Journal, journalsOf } from '../../journal/journal.ts'
+import { placeOf } from '../../journal/journals.ts'
+import { signalJob } from '../../journal/signals.ts'
 import { MIN_ID } from '../../stream-id.ts'
 import { parseTenant, tenantCommand } from '../../tenants/commands.ts'
 import { settingsFor } from '../../tenants/limits.ts'
 import { scopedId, scopedIdOf } from '../../tenants/names.ts'
 import { tenantAt } from '../../tenants/tenant-name.ts'
-import { removeJob, retryJob } from '../actions.ts'
+import { foreseeAction, removeJob, retryJob } from '../actions.ts'
 import { fits, type JobFilter, type Listed, listedAs } from '../filter.ts'
 import { follow, followBacklog } from '../following.ts'
 import { GROUPS_MAX, WORKERS } from '../format.ts'
@@ -51,7 +62,7 @@ import { keepFinishedOf } from '../keeping.ts'
 import { stringFiguresOf } from '../legacy/string-figures.ts'
 import { countsOf } from '../listing.ts'
 import { LOCATION_BYTES_MAX, locationOf } from '../location-text.ts'
-import { keyAt } from '../queue-keys.ts'
+import { inspectStreamAt } from '../queue-keys.ts'
 import { recordKeyOf } from '../record.ts'
 import { inspectRecord, isIdTaken, readRecord } from '../records.ts'
 import { shortenTable } from '../table/commands.ts'
@@ -156,7 +167,7 @@ function get(queue: JobQueue, named: Named, at: ApplyContext): Reply {
   const job = queue.find(selector)
   // Once the `id` is free, a newer job in another partition may have it.
   const isFree = level >= SHARED_QUEUES_LEVEL && job?.hasRecord && !isIdTaken(state, key, job.id)
-  return jobReply(job, at, isFree ? { 'id-free': ONE } : {})
+  return jobReply(job, at, { ...(isFree && { 'id-free': ONE }), ...journalFields(queue, job) })
 }
 
 function idFields({ state, key }: JobQueue): Record<string, number> {
@@ -216,13 +227,7 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   if (isError(job)) return
   const found = typeof job === 'string' ? inspectRecord(state, key, job) : job
   if (found === null) return
-  const value = state.inspect(key)
-  const group = value?.type === 'stream' ? value.groups.get(name) : undefined
-  const own = keyAt(key, group ?? null, found.location, name) ?? ''
-  // Many removals of one batch may together empty a block, or the part of a stream that is in memory.
-  foreseeCancel(state, own, found.entryId, at)
-  if (found.location !== 'later') foreseeDeletion(state, own, found.entryId, at.now)
-  foreseeDeletion(state, key, null, at.now)
+  const own = foreseeAction(state, key, name, found, at)
   if (typeof job === 'string' || name !== WORKERS || storedTableOf(state, key) === null) return
   const stream = state.inspect(own)
   const entry = stream?.type === 'stream' ? stream.get(found.entryId) : null
@@ -266,6 +271,62 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
     },
   })
 }
+
+type Signal = Named & { readonly name: string; readonly value: string }
+
+/** The name and the value are the last two words. */
+function parseSignal(argv: Argv): Signal | ErrorReply {
+  const i = argv.count - 2
+  const isNamed = i === NAMED_WORDS || (i === NAMED_WORDS + 2 && hasTenant(argv))
+  const tenant = i > NAMED_WORDS && isNamed ? parseTenant(argv, NAMED_WORDS + 1) : ''
+  if (!isNamed) return syntaxError
+  if (isError(tenant)) return tenant
+  const [job, name] = [parseJob(argv, tenant), parseCellName(argv, i)]
+  if (isError(job)) return job
+  if (isError(name)) return name
+  const key = argv.latin1(2)
+  return valueFault(argv.length(i + 1)) ?? { key, job, name, value: argv.latin1(i + 1) }
+}
+
+/** It changes nothing, so forecasts use it. */
+function locationFor(state: Keyspace, named: Named): JobLocation | null {
+  const job = currentOf(state, named, JOURNAL_LEVEL)
+  if (isError(job)) return null
+  return typeof job === 'string' ? inspectRecord(state, named.key, job) : job
+}
+
+const signal = command<Signal>('xjob|signal', {
+  parse: parseSignal,
+  level: () => JOURNAL_LEVEL,
+  // A full node takes a signal for a job that has begun, since that job frees memory only when it ends.
+  isThere(state, argv) {
+    const args = parseSignal(argv)
+    const journals = isError(args) ? null : journalsOf(state, args.key)
+    if (isError(args) || journals === null) return false
+    const hasJournal = (): boolean => {
+      const found = locationFor(state, args)
+      return found !== null && journals.has(placeOf(found))
+    }
+    return state.shared.extents.orElse(hasJournal, true)
+  },
+  forecast(state, _argv, _at, args) {
+    const { key, name } = args
+    const found = locationFor(state, args)
+    const stream = found && inspectStreamAt(state, key, found.location)
+    if (!found || !stream) return
+    Journal.at(state, key, placeOf(found))?.foresee(name)
+    foreseeAlone(stream.runs, found.entryId)
+    const entry = typeof args.job === 'string' ? null : stream.get(found.entryId)
+    if (entry !== null) inspectRecord(state, key, scopedIdOf(entry))
+  },
+  apply(state, args, at) {
+    const queue = at.level < JOURNAL_LEVEL ? notUpgraded : open(state, args, at)
+    if (isError(queue)) return queue
+    const selector = currentOf(state, args, at.level)
+    const outcome = isError(selector) ? selector : signalJob(queue, queue.find(selector), args, at)
+    return isError(outcome) ? outcome : text(outcome)
+  },
+})
 
 type WaitArgs = {
   readonly key: string
@@ -367,6 +428,12 @@ const TABLE_HELP = [
   '    List only the jobs that fit. SOFAR leaves out those that come after the first page.',
   'REMOVE or RETRY ... IF <state> [TENANT <name>] [PREFIX <id>] [ERROR <text>] [GROUP <group>]',
   '    Leave the job alone unless it has this state and fits.',
+  'SIGNAL <key> <ID id | ENTRY entry> [TENANT <name>] <signal> <value>',
+  '    Give a job the value that it waits for, or will wait for.',
+  'CELLS <key> <entry> <cursor>',
+  '    List the steps, sleeps, signals and children of a job, newest first. The first and last cursor is 0.',
+  'CELL, CHILDREN, FILL, LETTERS, OPEN, OUTCOMES, PARK, REPORT, SEAL or SENT ...',
+  '    Nodes send these for the steps and children of jobs.',
   'TENANTS <key> <cursor> <count> [GROUP <group>]',
   '    List the tenants with their counts and limits. The first and last cursor is 0.',
 ]
@@ -387,6 +454,12 @@ export const xjob = container(
     writing('xjob|retry', retryJob),
     writing('xjob|remove', removeJob),
     shorten,
+    signal,
+    cellsCommand,
+    childrenCommand,
+    ...cellCommands,
+    ...outcomeCommands,
+    ...sendingCommands,
     tenantCommand,
     ...queueCommands,
     ...definitionCommands,

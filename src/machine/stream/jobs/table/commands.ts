@@ -74,8 +74,9 @@ function unnotedLoss({ runs }: Stream, index: JobIndex): IdRange | null {
 }
 
 function tableAt(state: Keyspace, argv: Argv): { table: JobTable; queue: string } | null {
-  const queue = queueOfTable(argv.latin1(1))
-  const table = queue === null ? null : JobTable.of(state, queue)
+  const key = argv.latin1(1)
+  const queue = queueOfTable(key)
+  const table = queue === null ? null : JobTable.of(state, queue, key)
   return queue === null || table === null ? null : { table, queue }
 }
 

@@ -21,10 +21,14 @@ import { JobTable } from './job-table.ts'
 import { tableKeyOf } from './table-key.ts'
 
 /** The table of `queue`, if it has extents. */
-export function storedTableOf(state: Keyspace, queue: string): JobTable | null {
+export function storedTableOf(
+  state: Keyspace,
+  queue: string,
+  key = tableKeyOf(queue),
+): JobTable | null {
   const { longStreams } = state.table
-  if (longStreams.stored.size === 0 || !longStreams.hasExtents(tableKeyOf(queue) ?? '')) return null
-  const table = JobTable.of(state, queue)
+  if (longStreams.stored.size === 0 || !longStreams.hasExtents(key ?? '')) return null
+  const table = JobTable.of(state, queue, key)
   return table !== null && table.stream.storedBytes > 0 ? table : null
 }
 

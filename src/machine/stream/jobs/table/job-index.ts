@@ -5,6 +5,7 @@
 //                 varint count, (ID, ID) x count
 //   generation := 1, as generation.ts writes it
 //   rows       := 2, a part of the rows of the last generation (hash-rows.ts)
+//   orphans    := 3, varint `orphanCount`, unless that is 0
 
 import type { Reader } from '../../../../base/bytes.ts'
 import type { Ms } from '../../../../base/types.ts'
@@ -18,7 +19,7 @@ import { Generation } from './generation.ts'
 import { NO_NUMBER } from './row-changes.ts'
 import { recordWith, type TableRecord } from './table-record.ts'
 
-const [HEAD, GENERATION, ROWS] = [0, 1, 2]
+const [HEAD, GENERATION, ROWS, ORPHANS] = [0, 1, 2, 3]
 const OVERHEAD_BYTES = 256
 /** A request is shortened to no less, since its repetition would put old data in the place of new. */
 const REQUEST_MS_MIN: Ms = 3_600_000
@@ -71,6 +72,8 @@ export class JobIndex {
   shortenings: readonly Shortening[] = []
   /** The records that no replica can read any more. */
   lost: readonly IdRange[] = []
+  /** About how many current records of a table of cells are no longer needed (journal/cell-table.ts). */
+  orphanCount = 0
 
   /**
    * The newest record of an id, or of a request. The whole id is compared, so a hash never decides a result.
@@ -197,6 +200,10 @@ export class JobIndex {
       generation.write(next.writer)
       yield* generation.rows.parts(ROWS)
     }
+    if (this.orphanCount === 0) return
+    const last = yield
+    last.writer.u8(ORPHANS)
+    last.writer.varint(this.orphanCount)
   }
 
   /** Reads one part, which no client may have made. @returns what was read so far, or what is wrong */
@@ -206,6 +213,7 @@ export class JobIndex {
     const generation = before.generations.at(-1)
     if (tag === GENERATION) before.generations.push(Generation.read(reader))
     else if (tag === ROWS && generation !== undefined) generation.rows.read(reader)
+    else if (tag === ORPHANS) before.orphanCount = reader.count()
     else return 'the rows of a table have a generation'
     return before
   }

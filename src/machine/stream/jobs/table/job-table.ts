@@ -16,6 +16,8 @@ export const blockLimits = { records: 128 }
 export const LOOK_MS: Ms = 1_000
 /** The sweep looks at least this often, since jobs leave without a record. */
 export const UNSEEN_MS_MAX: Ms = 86_400_000
+/** On a full node, a table takes no more records once so much of it waits for the disk. */
+export const FULL_TABLE_BYTES = 32 * 1024 * 1024
 
 export class JobTable {
   readonly state: Keyspace
@@ -33,8 +35,7 @@ export class JobTable {
   }
 
   /** The table of `queue`, if it has one. This changes nothing, so forecasts may use it. */
-  static of(state: Keyspace, queue: string): JobTable | null {
-    const key = tableKeyOf(queue)
+  static of(state: Keyspace, queue: string, key = tableKeyOf(queue)): JobTable | null {
     const record = key === null ? null : state.recordOf(key)
     if (!(record?.value instanceof Stream) || record.value.jobIndex === null) return null
     const isDead = record.expiry !== 0 && isDeadAt(record, state.shared.expiryNow)
@@ -53,8 +54,14 @@ export class JobTable {
   }
 
   /** The table of `queue`, which is created if necessary. A record must follow. @returns null: its key is not free */
-  static open(state: Keyspace, queue: string, at: ApplyContext, looksAt: Ms): JobTable | null {
-    const [table, key] = [JobTable.of(state, queue), tableKeyOf(queue)]
+  static open(
+    state: Keyspace,
+    queue: string,
+    at: ApplyContext,
+    looksAt: Ms,
+    key = tableKeyOf(queue),
+  ): JobTable | null {
+    const table = JobTable.of(state, queue, key)
     return table !== null || key === null || state.has(key)
       ? table
       : JobTable.create(state, key, at, looksAt)

@@ -4,6 +4,7 @@
 // nothing. It is *forced* when much garbage waits behind such records, and then appends them again.
 
 import type { Ms } from '../../../../base/types.ts'
+import { CellNeeds } from '../../journal/needs.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, MIN_ID, previousId, type StreamId } from '../../stream-id.ts'
 import { presenceOf } from '../record-expiry.ts'
@@ -12,6 +13,7 @@ import type { Generation } from './generation.ts'
 import { HASH_END } from './hash-rows.ts'
 import type { JobIndex } from './job-index.ts'
 import { type JobTable, LOOK_MS, UNSEEN_MS_MAX } from './job-table.ts'
+import { cellsKeyOf } from './table-key.ts'
 import { expiryOf, isFinished, recordAt, type TableRecord } from './table-record.ts'
 
 /** All bounds here decide the state, so they change only with a level. Tests lower these for all replicas alike. */
@@ -84,6 +86,9 @@ export function sweep(table: JobTable, queue: string, now: Ms): void {
   const isForced = forcedAt(stream, index) <= now
   const mayCopy = !isCrowded(stream)
   const records = frontOf(stream, stream.firstId())
+  const cells = table.key === cellsKeyOf(queue) ? new CellNeeds(state, queue, now) : null
+  const isLive = (record: TableRecord): boolean =>
+    cells?.isNeeded(record) ?? presenceOf(state, { queue, id: record.id, record }) !== false
   let swept: StreamId | null = null
   table.beforeChange(now)
   index.looksAt = 0
@@ -91,14 +96,16 @@ export function sweep(table: JobTable, queue: string, now: Ms): void {
     const { place } = record
     const isCurrent = index.isCurrent(record)
     const isNewest = isCurrent && index.isNewest(stream.runs, record)
-    const need = isNewest ? needOf(table, queue, index.shortened(record), now) : null
+    const need = isNewest ? needOf(index, index.shortened(record), isLive, now) : null
     if (need !== null && !(mayCopy && (isForced || need.copiedAt <= now))) {
       index.looksAt = Math.min(Math.max(need.looksAt, now + LOOK_MS), now + UNSEEN_MS_MAX)
       break
     }
     if (need !== null) table.rewrite(record, now)
     else if (isCurrent) index.generationOf(place as StreamId).count(record.expirySecond, -1, now)
-    if (need === null && isNewest && !isFinished(record)) wakeWaiters(state, queue, record.id)
+    const isDropped = need === null && isNewest && !isFinished(record)
+    if (isDropped && cells === null) wakeWaiters(state, queue, record.id)
+    else if (isDropped) index.orphanCount = Math.max(0, index.orphanCount - 1)
     swept = place
   }
   state.shared.strain += records.length * RECORD_WORK
@@ -109,16 +116,14 @@ export function sweep(table: JobTable, queue: string, now: Ms): void {
 
 /** When a record is looked at again, and when it is copied. @returns null: nothing needs it */
 function needOf(
-  { state, index }: JobTable,
-  queue: string,
+  index: JobIndex,
   record: TableRecord,
+  isLive: (record: TableRecord) => boolean,
   now: Ms,
 ): { readonly looksAt: Ms; readonly copiedAt: Ms } | null {
-  const { id, writtenAt, rememberMs } = record
+  const { writtenAt, rememberMs } = record
   const expiry = expiryOf(record)
-  const exists =
-    !isFinished(record) &&
-    (now < index.loadedAt + LOAD_MS || presenceOf(state, { queue, id, record }) !== false)
+  const exists = !isFinished(record) && (now < index.loadedAt + LOAD_MS || isLive(record))
   if (!exists && expiry <= now) return null
   const copiedAt = isFinished(record) ? NEVER : writtenAt + UNFINISHED_MS
   const looksAt = exists

@@ -26,6 +26,7 @@ public abstract class EntryOptions {
       "@tenant",
       "@from",
       "@first",
+      "@parent",
       "id-request");
 
   final JobOuterClass.NewJob job;

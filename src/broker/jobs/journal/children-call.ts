@@ -1,0 +1,312 @@
+// One request for children, at the node of the parent's worker, and with that worker's rights.
+//
+// The node opens the cell, adds the children, and seals it. Whenever the handler asks again before they have all
+// ended, it looks up those that have not reported. So it finishes what a crash has left undone, and finds lost ones.
+
+import { crc32 } from '@node-rs/crc32'
+import { limits } from '../../../base/limits.ts'
+import { isError } from '../../../machine/command.ts'
+import { type ErrorReply, fail, type Reply, ZERO } from '../../../machine/replies/reply.ts'
+import type { ChildrenPhase } from '../../../machine/stream/journal/commands/cell-reply.ts'
+import {
+  BATCH_MAX,
+  CHILDREN_MAX,
+  type ChildState,
+  childIdOf,
+  MARK,
+} from '../../../machine/stream/journal/format.ts'
+import { addJobs, BATCH_JOBS_MAX, jobFault, type NewJob } from '../adding.ts'
+import { type Done, type JobCommands, onSuccess, type Word } from '../commands.ts'
+import { Layout } from '../layout.ts'
+import { Locator } from '../locator.ts'
+import { bytesIn, itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
+import { countFault, nameFault } from '../settings.ts'
+import type { Attempt } from '../work/attempt.ts'
+import type { QueueLink } from '../work/link.ts'
+import {
+  type Answer,
+  type ChildResult,
+  type NewChildren,
+  PARK,
+  permanent,
+} from './cell-messages.ts'
+import { throughChildren } from './child-pages.ts'
+
+const TOKEN_BYTES = 12
+/** Children are added in batches of about this size, so that other clients get their turns. */
+const BATCH_BYTES = 1024 * 1024
+/** The message of a failure names so many children. */
+const NAMED_FAILURES_MAX = 3
+const LOST = 'its queue no longer has it'
+
+const listChanged = fail(
+  'ERR the children differ from those of an earlier attempt, which has begun to add them. Make their list in a step, so that it stays the same',
+)
+const ownOrder = fail(
+  "ERR a child in its parent's queue cannot have the parent's order, since each would wait for the other",
+)
+
+/** One request of a handler, as `CellCalls` serves it. */
+export type CellCall = {
+  readonly attempt: Attempt
+  readonly link: QueueLink
+  readonly name: string
+  /** Reads the cell, or with an argument opens it. After a refusal `next` is not called. */
+  ask(argument: Word | null, next: (items: readonly Reply[]) => void): void
+  /** Sends a part of the answer. */
+  tell(part: Answer): void
+  end(answer: Answer): void
+  /** Ends the call with an error, or with a number that tells that its lease is over. */
+  refused(reply: Reply): void
+  whenDrained(resume: () => void): void
+}
+
+/** See machine/stream/journal/commands/cell-reply.ts. */
+type OpenCell = Readonly<Record<'state' | 'queue' | 'token' | 'marks', string>> & {
+  readonly digest: number
+  readonly phase: ChildrenPhase
+  readonly tenant: Buffer
+  readonly parent: Buffer
+}
+
+function cellIn(items: readonly Reply[]): OpenCell {
+  const [state, , queue, token, digest, marks, phase, tenant, parent] = items
+  return {
+    ...{ state: textIn(state), queue: textIn(queue), token: textIn(token), marks: textIn(marks) },
+    ...{ digest: numberIn(digest), phase: textIn(phase) as ChildrenPhase },
+    ...{ tenant: bytesIn(tenant), parent: bytesIn(parent) },
+  }
+}
+
+function bytesOf({ data, fields = [] }: NewJob): number {
+  return fields.reduce((sum, { name, value }) => sum + name.length + value.length, data.length)
+}
+
+export function childrenFault(commands: JobCommands, request: NewChildren): ErrorReply | null {
+  const { queue, jobs, partitions } = request
+  const { level } = commands.ports.directory.map()
+  if (jobs.length > CHILDREN_MAX)
+    return fail(`ERR one call has at most ${CHILDREN_MAX} children, and this one has more`)
+  if (jobs.reduce((sum, job) => sum + bytesOf(job), 0) > limits.transactionBytesMax)
+    return fail(`ERR the children of one call have at most ${limits.transactionBytesMax} bytes`)
+  for (const job of jobs) {
+    const fault =
+      job.id || job.every || job.skipIfWaiting || job.unique || job.replace || job.tenant
+        ? fail(
+            'ERR a child cannot have an id, a schedule, unique, replace or a tenant. It gets an id from the broker, and the tenant of its parent',
+          )
+        : jobFault({ ...job, id: 'child' }, level)
+    if (fault !== null) return fault
+  }
+  return nameFault(queue) ?? countFault(queue, partitions, level)
+}
+
+export class ChildrenCall {
+  readonly #call: CellCall
+  readonly #request: NewChildren
+  readonly #commands: JobCommands
+  /** Ends the call. */
+  readonly #fail: Done<never>
+
+  constructor(call: CellCall, request: NewChildren) {
+    this.#call = call
+    this.#request = request
+    this.#commands = call.link.host.commands
+    this.#fail = call.refused
+  }
+
+  start(): void {
+    const call = this.#call
+    const { queue, jobs } = this.#request
+    call.ask(null, items => {
+      const [state, order] = [textIn(items[0]), textIn(items[1])]
+      const waitsForItself = queue === call.link.name && jobs.some(job => job.order === order)
+      if (state !== 'empty' && state !== 'waiting') this.#conclude(cellIn(items))
+      else if (state === 'empty' && order !== '' && waitsForItself) call.end(permanent(ownOrder))
+      else this.#locate(layout => this.#open(layout))
+    })
+  }
+
+  /** The rights are checked before anything is stored, also those that only a later outcome or removal uses. */
+  #locate(next: (layout: Layout) => void): void {
+    const commands = this.#commands
+    const { queue, partitions } = this.#request
+    const check = (layout: Layout): void => {
+      const keys =
+        partitions && !layout.partitions ? new Layout(queue, partitions).keys : layout.keys
+      const wordsOf = (key: string): string[] => ['XJOB', 'CHILDREN', key, 'RETRY', '', '', '', '0']
+      const denied = keys.find(key => !commands.ports.allows(commands.caller, wordsOf(key)))
+      const denial =
+        denied === undefined ? null : commands.ports.denial(commands.caller, wordsOf(denied))
+      if (denial === null) next(layout)
+      else
+        this.#fail(
+          fail(
+            `${denial.text}. Children need the rights to add, get and remove jobs in their queue`,
+          ),
+        )
+      this.#call.link.host.proceed()
+    }
+    new Locator(commands, queue).using<null>(check, error => error && this.#fail(error), true)
+  }
+
+  #digest(): number {
+    return this.#request.jobs.reduce(
+      (sum, { data }) => crc32(data, crc32(`${data.length}`, sum)),
+      0,
+    )
+  }
+
+  #open(layout: Layout): void {
+    const { queue, jobs, timeoutMs = '' } = this.#request
+    const token = Buffer.from(this.#commands.ports.random.bytes(TOKEN_BYTES)).toString('hex')
+    const digest = this.#digest()
+    this.#call.ask(`${timeoutMs} ${jobs.length} ${digest} ${token} ${queue}`, items => {
+      const cell = cellIn(items)
+      const isSame =
+        cell.queue === queue && cell.marks.length === jobs.length && cell.digest === digest
+      if (cell.state !== 'waiting' || cell.phase === 'hold') this.#conclude(cell)
+      else if (cell.token === token) this.#add(cell, [...jobs.keys()])
+      else if (cell.phase === 'add' && !isSame) this.#call.end(permanent(listChanged))
+      else if (cell.queue === queue) this.#lookUp(cell, layout, isSame)
+      // The handler names another queue by now, and its children are still in the earlier one.
+      else
+        new Locator(this.#commands, cell.queue).using<null>(
+          own => this.#lookUp(cell, own, false),
+          error => error && this.#fail(error),
+          true,
+        )
+    })
+  }
+
+  /** @param isSame the handler's list is the one of the cell */
+  #lookUp(cell: OpenCell, layout: Layout, isSame: boolean): void {
+    const { token, tenant, marks, phase } = cell
+    const absent = new Set([...marks].flatMap((mark, index) => (mark === MARK.open ? index : [])))
+    let latest = cell
+    const fill = (words: readonly Word[], goOn: Done<null>): void => {
+      if (words.length === 0) goOn(null)
+      else
+        this.#change('FILL', words, goOn, changed => {
+          latest = changed.state === 'waiting' && latest.state !== 'waiting' ? latest : changed
+          goOn(null)
+        })
+    }
+    const take = (items: readonly Reply[], goOn: Done<null>): void => {
+      const ended: Word[] = []
+      for (let i = 0; i < items.length; i += 3) {
+        const [index, state] = [numberIn(items[i]), textIn(items[i + 1])]
+        absent.delete(index)
+        if (state !== 'unfinished') ended.push(String(index), state, bytesIn(items[i + 2]))
+      }
+      fill(ended, goOn)
+    }
+    const markLost = (rest: number[]): void => {
+      const words = rest.splice(0, BATCH_MAX).flatMap(index => [String(index), 'lost', LOST])
+      if (words.length === 0) this.#conclude(latest)
+      else
+        fill(
+          words,
+          onSuccess(this.#fail, () => markLost(rest)),
+        )
+    }
+    const action = phase === 'retry' ? 'RETRY' : 'LOOK'
+    const finish = onSuccess<null>(this.#fail, () => {
+      if (phase === 'look') markLost([...absent])
+      else if (absent.size > 0 && !isSame) this.#fail(listChanged)
+      else this.#add(cell, [...absent])
+    })
+    throughChildren(this.#commands, layout, { action, token, tenant, marks }, take, finish)
+  }
+
+  /** @param rest the indexes of the children that are missing */
+  #add(cell: OpenCell, rest: number[]): void {
+    const { queue, jobs, partitions } = this.#request
+    const { token, parent } = cell
+    const tenant = cell.tenant.toString()
+    const batch: NewJob[] = []
+    for (
+      let bytes = 0;
+      batch.length < Math.min(rest.length, BATCH_JOBS_MAX) && bytes < BATCH_BYTES;
+    ) {
+      const index = rest[batch.length] as number
+      const job = jobs[index] as NewJob
+      batch.push({ ...job, id: childIdOf(token, index), keepResult: true, tenant, parent })
+      bytes += bytesOf(job) + parent.length
+    }
+    if (!this.#call.attempt.isLeased) this.#call.refused(ZERO)
+    else if (batch.length === 0)
+      this.#change(
+        'SEAL',
+        [],
+        error => error && this.#fail(error),
+        sealed => this.#conclude(sealed),
+      )
+    else {
+      const request = { queue, jobs: batch, partitions, useTable: true, isBatch: true }
+      const fault = addJobs(this.#commands, request, added => {
+        const error = added.find(each => isError(each))
+        if (error === undefined) this.#add(cell, rest.slice(batch.length))
+        else this.#fail(error)
+      })
+      if (fault !== null) this.#fail(fault)
+    }
+  }
+
+  /** @param failed gets an error. If the lease is over, the call ends instead */
+  #change(
+    action: 'FILL' | 'SEAL',
+    words: readonly Word[],
+    failed: Done<null>,
+    next: (cell: OpenCell) => void,
+  ): void {
+    const { attempt, link, name } = this.#call
+    const job = [link.key, link.host.open.worker, attempt.entry, attempt.delivery, name]
+    this.#commands.persist(['XJOB', action, ...job, ...words], reply => {
+      if (reply.kind === 'array') next(cellIn(itemsOf(reply)))
+      else if (isError(reply)) failed(reply)
+      else this.#call.refused(reply)
+    })
+  }
+
+  #conclude(cell: OpenCell): void {
+    if (cell.state === 'waiting') this.#call.end(PARK)
+    else this.#sendOutcomes(cell, 0, [], 0)
+  }
+
+  /** @param named the first failures so far, as text */
+  #sendOutcomes(cell: OpenCell, first: number, named: string[], failedBefore: number): void {
+    const call = this.#call
+    const { length } = cell.marks
+    const words = ['XJOB', 'OUTCOMES', call.link.key, call.attempt.entry, call.name, String(first)]
+    this.#commands.persist(words, reply => {
+      if (reply.kind !== 'array') return call.refused(reply)
+      const outcomes = outcomesIn(reply, cell.token, first)
+      let failed = failedBefore
+      for (const [i, { state, error }] of outcomes.entries()) {
+        if (state === 'done') continue
+        failed += 1
+        if (named.length < NAMED_FAILURES_MAX) named.push(`child ${first + i} (${state}): ${error}`)
+      }
+      const next = first + outcomes.length
+      const more = next < length
+      const summary = `${failed} of the ${length} children of '${call.name}' failed: ${named.join('; ')}`
+      const failure = more || failed === 0 ? '' : summary
+      const part = { kind: 'children', first, outcomes, more, failure } as const
+      if (!more) return call.end(part)
+      call.tell(part)
+      call.whenDrained(() => this.#sendOutcomes(cell, next, named, failed))
+    })
+  }
+}
+
+function outcomesIn(reply: Reply, token: string, first: number): ChildResult[] {
+  const items = itemsOf(reply)
+  return Array.from({ length: items.length / 2 }, (_, i) => {
+    const [state, text] = [textIn(items[2 * i]) as ChildState, bytesIn(items[2 * i + 1])]
+    const id = childIdOf(token, first + i)
+    return state === 'done'
+      ? { state, id, result: text, error: '' }
+      : { state, id, result: NO_BYTES, error: text.toString() }
+  })
+}

@@ -1,0 +1,48 @@
+// A cell in the replies to its worker:
+//
+//   state, value
+//   state, nothing, queue, token, digest, marks, phase, tenant, link      for children
+//
+// The state `empty` says that there is no cell. For children the job's `order` then takes the place of the value.
+
+import { entryIn, partitionOfKey } from '../../../../base/partitions.ts'
+import { array, integer, type Reply, text } from '../../../replies/reply.ts'
+import { nameReply } from '../../commands/group-lookup.ts'
+import type { EntryFields } from '../../delivery/notes.ts'
+import { jobIdOf } from '../../jobs/format.ts'
+import { formatId, type StreamId } from '../../stream-id.ts'
+import { type Cell, type CellState, stateOf } from '../cell.ts'
+import type { Journal } from '../journal.ts'
+import { linkText } from '../parent-link.ts'
+
+/**
+ * What the worker's node must do for children that have not ended. `add`: add them. `retry`: retry or add them. `look`:
+ * look for lost ones. `hold`: nothing yet.
+ */
+export type ChildrenPhase = 'add' | 'retry' | 'look' | 'hold'
+
+export function stateReply(state: CellState | 'empty', value = ''): Reply {
+  return array([text(state), nameReply(value)])
+}
+
+/** @param parent the job, if its children may have to be added */
+export function cellReply(
+  journal: Journal,
+  cell: Cell,
+  parent: (EntryFields & { readonly id: StreamId }) | null = null,
+  isHeld = false,
+): Reply {
+  const { children, hash } = cell
+  if (children === null) return stateReply(stateOf(cell), cell.record.result)
+  const { queue, token, digest, marks, tenant, round, isSealed, isReopened } = children
+  const phase: ChildrenPhase = isHeld ? 'hold' : isSealed ? 'look' : isReopened ? 'retry' : 'add'
+  const index = partitionOfKey(journal.queue)?.index ?? null
+  const id = parent === null ? '' : jobIdOf(parent) || entryIn(index, formatId(parent.id))
+  const link = linkText({ key: journal.queue, journal: journal.text, cell: hash, round, id })
+  return array([
+    text(isHeld ? 'waiting' : stateOf(cell)),
+    ...['', queue, token].map(each => nameReply(each)),
+    integer(digest),
+    ...[marks, phase, tenant, link].map(each => nameReply(each)),
+  ])
+}

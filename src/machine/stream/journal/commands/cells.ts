@@ -1,0 +1,312 @@
+// The commands by which a worker's node reads and makes cells, and parks jobs (docs/internals/journals.md):
+//
+//   XJOB CELL key worker (entry delivery name kind) ...
+//   XJOB OPEN key worker (entry delivery name kind argument) ...
+//   XJOB PARK key worker (entry delivery count name ...) ...
+//
+// The argument is a step's result, the ms until the deadline of a sleep or a signal, or for children
+// `ms count digest token queue`. An empty time is no deadline. Each job has its own reply or error.
+
+import type { Argv } from '../../../../base/argv.ts'
+import { limits } from '../../../../base/limits.ts'
+import type { Ms } from '../../../../base/types.ts'
+import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
+import { command } from '../../../commands/command-info.ts'
+import { parseInteger } from '../../../integers.ts'
+import type { Keyspace } from '../../../keys/keyspace.ts'
+import { array, type ErrorReply, integer, type Reply, ZERO } from '../../../replies/reply.ts'
+import { findValue, wordAt } from '../../delivery/notes.ts'
+import { trimAndReschedule } from '../../delivery/reschedule.ts'
+import { settle } from '../../delivery/settle.ts'
+import type { DeliveryStep } from '../../delivery/step.ts'
+import { foreseeDeletion, storedAt } from '../../extents/forecasts.ts'
+import { foreseeAlone } from '../../extents/removals.ts'
+import { JOB_FIELDS, jobIdOf } from '../../jobs/format.ts'
+import { readRecord, recordIdOf } from '../../jobs/records.ts'
+import { foreseePendingJobs } from '../../jobs/table/forecasts.ts'
+import type { Stream } from '../../stream.ts'
+import { equalIds, MIN_ID } from '../../stream-id.ts'
+import { tenantOf } from '../../tenants/names.ts'
+import type { Cell, Children } from '../cell.ts'
+import { cellTableOf, RECORD_BYTES, storedCellsOf, takesRoom } from '../cell-table.ts'
+import { awaitsRecall, isFinal, review, settle as settleChildren } from '../children.ts'
+import { isReplayed, otherKind, valueFault } from '../errors.ts'
+import { BATCH_MAX, CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from '../format.ts'
+import { Journal, journalsOf } from '../journal.ts'
+import { inQueue, JOURNAL_BYTES } from '../journals.ts'
+import { park } from '../parking.ts'
+import { cellReply, stateReply } from './cell-reply.ts'
+import {
+  badJobs,
+  ENDS_JOBS,
+  FIRST_JOB_WORD,
+  type LeasedJob,
+  level,
+  needsRightsOf,
+  type OfWorker,
+  onQueue,
+  parseCellName,
+  parseEach,
+  parseLeased,
+  parseWorker,
+  READS_JOBS,
+  workedBy,
+} from './leased.ts'
+
+/** A reply ends after the cell that reaches this size, and the node asks again for the others. */
+const REPLY_BYTES = 1024 * 1024
+/** A read asks the disk for about so much at a time. */
+const FORESEEN_BYTES = 8 * 1024 * 1024
+const CHILDREN = /^(\d{0,13}) (\d{1,5}) (\d{1,10}) ([\w-]{1,64}) (.+)$/s
+
+type Asked = LeasedJob & { readonly name: string; readonly kind: CellKind }
+type NewChildren = Pick<Children, 'queue' | 'token' | 'digest'> & { readonly count: number }
+type Opened = Asked & {
+  readonly value: string
+  /** Null: there is no deadline. */
+  readonly ms: Ms | null
+  readonly children: NewChildren | null
+}
+type Parked = LeasedJob & { readonly names: readonly string[] }
+type Batch<T> = OfWorker & { readonly jobs: readonly T[] }
+
+function parseAsked(argv: Argv, i: number): Asked | ErrorReply {
+  const [job, name] = [parseLeased(argv, i), parseCellName(argv, i + 2)]
+  const kind = CELL_KINDS.find(each => argv.is(i + 3, each.toUpperCase()))
+  if (isError(job)) return job
+  if (isError(name)) return name
+  return kind === undefined ? badJobs : { entryId: job.entryId, delivery: job.delivery, name, kind }
+}
+
+function parseOpened(argv: Argv, i: number): Opened | ErrorReply {
+  const asked = parseAsked(argv, i)
+  if (isError(asked)) return asked
+  const fault = valueFault(argv.length(i + 4))
+  if (fault !== null) return fault
+  const word = argv.latin1(i + 4)
+  if (asked.kind === 'step') return { ...asked, value: word, ms: null, children: null }
+  const [, time, count, digest, token = '', queue = ''] =
+    (asked.kind === 'children' ? CHILDREN : /^(\d{0,13})$/).exec(word) ?? []
+  const fits = Number(count ?? 0) <= CHILDREN_MAX && queue.length <= limits.keyBytesMax
+  if (time === undefined || Number(time) > limits.durationMsMax || !fits) return badJobs
+  const children = count ? { count: Number(count), digest: Number(digest), token, queue } : null
+  return { ...asked, value: '', ms: time === '' ? null : Number(time), children }
+}
+
+function batchOf<T>(
+  width: number,
+  parse: (argv: Argv, i: number) => T | ErrorReply,
+): (argv: Argv) => Batch<T> | ErrorReply {
+  return argv => {
+    const jobs = parseEach(argv, FIRST_JOB_WORD, width, i => parse(argv, i))
+    return isError(jobs) ? jobs : { ...parseWorker(argv), jobs }
+  }
+}
+
+function parseParked(argv: Argv): Batch<Parked> | ErrorReply {
+  const jobs: Parked[] = []
+  for (let [i, left] = [FIRST_JOB_WORD, BATCH_MAX]; i < argv.count; ) {
+    const count = i + 2 < argv.count ? Number(parseInteger(argv, i + 2) ?? 0) : 0
+    left -= count
+    if (count < 1 || left < 0 || i + 3 + count > argv.count) return badJobs
+    const job = parseLeased(argv, i)
+    const names = Array.from({ length: count }, (_, k) => parseCellName(argv, i + 3 + k))
+    const fault = [job, ...names].find(each => isError(each))
+    if (fault !== undefined) return fault as ErrorReply
+    jobs.push({ ...(job as LeasedJob), names: names as string[] })
+    i += 3 + count
+  }
+  return { ...parseWorker(argv), jobs }
+}
+
+/** Asks for the cells that are named, and for the entries of those jobs that `readsEntry`. */
+function foreseeCells<T extends LeasedJob>(
+  state: Keyspace,
+  { key, jobs }: Batch<T>,
+  namesOf: (job: T) => readonly string[],
+  readsEntry: (job: T) => boolean,
+): void {
+  const stored = storedAt(state, key)
+  for (const job of stored === null ? [] : jobs.filter(readsEntry))
+    foreseeAlone((stored as Stream).runs, job.entryId)
+  for (const job of storedCellsOf(state, key) === null ? [] : jobs) {
+    const journal = Journal.at(state, key, inQueue(job.entryId))
+    for (const name of namesOf(job)) journal?.foresee(name)
+  }
+}
+
+function lacksJournal(state: Keyspace, key: string, { entryId }: LeasedJob): boolean {
+  return journalsOf(state, key)?.has(inQueue(entryId)) !== true
+}
+
+function readCells(state: Keyspace, all: Batch<Asked>, at: ApplyContext): Reply {
+  const { key } = all
+  const worked = workedBy(state, all)
+  if (worked === null) return array(all.jobs.map(() => ZERO))
+  const stored = storedCellsOf(state, key)?.stream
+  const most = stored ? Math.ceil((FORESEEN_BYTES * stored.length) / stored.bytes) : BATCH_MAX
+  const jobs = all.jobs.slice(0, most)
+  const readsEntry = (job: Asked): boolean =>
+    job.kind === 'children' || lacksJournal(state, key, job)
+  foreseeCells(state, { ...all, jobs }, ({ name }) => [name], readsEntry)
+  foreseePendingJobs(state, key, () => jobs.filter(readsEntry).map(({ entryId }) => entryId), true)
+  const replies: Reply[] = []
+  let bytes = 0
+  for (const job of jobs) {
+    const lease = worked.isLeased(job)
+    const journal = lease === true ? Journal.at(state, key, inQueue(job.entryId)) : null
+    const cell = journal?.find(job.name) ?? null
+    if (lease !== true) replies.push(lease)
+    else if (journal === null || cell === null)
+      replies.push(absence(state, key, worked.stream, job, journal))
+    else if (cell.kind !== job.kind) replies.push(otherKind(cell.kind, job.kind))
+    else if (!isFinal(journal, cell)) replies.push(stateReply('waiting'))
+    else {
+      replies.push(cellReply(journal, cell))
+      bytes += cell.record.result.length + (cell.children?.marks.length ?? 0)
+      if (bytes >= REPLY_BYTES) break
+    }
+  }
+  at.room.item(bytes)
+  return array(replies)
+}
+
+/** The reply for a cell that does not exist. It has any error that would follow only after a step's function has run. */
+function absence(
+  state: Keyspace,
+  key: string,
+  stream: Stream,
+  { entryId, kind }: Asked,
+  journal: Journal | null,
+): Reply {
+  const entry = journal === null || kind === 'children' ? stream.get(entryId) : null
+  const hasId = journal === null && entry !== null && jobIdOf(entry) !== ''
+  const record = hasId ? readRecord(state, key, recordIdOf(state, key, entry)) : null
+  if (record?.location === 'done' && equalIds(record.entryId, entryId)) return isReplayed
+  const order = entry !== null && kind === 'children' ? findValue(entry, JOB_FIELDS.order) : -1
+  const value = entry === null || order < 0 ? '' : wordAt(entry, order)
+  return Journal.refusalOf(state, key, journal) ?? stateReply('empty', value)
+}
+
+function openCell(step: DeliveryStep, job: Opened): Reply {
+  const { state, key, stream, at } = step
+  const known = Journal.at(state, key, inQueue(job.entryId))
+  const found = known?.find(job.name) ?? null
+  const dueAt = job.ms === null ? 0 : at.now + job.ms
+  const entry = job.children && stream.get(job.entryId)
+  if (known !== null && found !== null) {
+    if (found.kind !== job.kind) return otherKind(found.kind, job.kind)
+    if (isFinal(known, found)) return cellReply(known, found)
+    const isHeld = awaitsRecall(step, found)
+    if (found.children ? review(step, known, found, dueAt) : fallDue(found, job, at.now))
+      known.put(found, at)
+    return cellReply(known, found, entry, isHeld)
+  }
+  const refusal = Journal.refusalOf(state, key, known)
+  if (refusal !== null) return refusal
+  const bytes = JOURNAL_BYTES + RECORD_BYTES + job.value.length + (job.children?.count ?? 0)
+  if (!takesRoom(state, cellTableOf(state, key), bytes)) return state.shared.growth.refuse()
+  const journal = known ?? Journal.begin(step, inQueue(job.entryId))
+  const cell = journal.add(job.name, job.kind, at.now)
+  cell.record.result = job.value
+  cell.dueAt = dueAt
+  if (job.kind === 'step') cell.endedAt = at.now
+  else if (job.children === null) fallDue(cell, job, at.now)
+  else beginChildren(journal, cell, job.children, entry ? tenantOf(entry) : '')
+  journal.put(cell, at)
+  return cellReply(journal, cell, entry)
+}
+
+/** Completes a sleep or a wait for a signal whose time is over. @returns whether it does */
+function fallDue(cell: Cell, { kind }: Opened, now: Ms): boolean {
+  if (cell.dueAt === 0 || cell.dueAt > now) return false
+  cell.endedAt = now
+  cell.isTimedOut = kind === 'signal'
+  return true
+}
+
+function beginChildren(journal: Journal, cell: Cell, given: NewChildren, tenant: string): void {
+  const { queue, token, digest, count } = given
+  cell.children = {
+    ...{ queue, token, digest, tenant, round: journal.row.round, resultBytes: 0 },
+    ...{ marks: MARK.open.repeat(count), recall: MIN_ID, isSealed: false, isReopened: false },
+  }
+  journal.row.openCount += 1
+  settleChildren(journal, cell, cell.startedAt)
+}
+
+function openCells(step: DeliveryStep, batch: Batch<Opened>): Reply {
+  const worked = workedBy(step.state, batch)
+  return array(
+    batch.jobs.map(job => {
+      const lease = worked?.isLeased(job) ?? ZERO
+      return lease === true ? openCell(step, job) : lease
+    }),
+  )
+}
+
+function parkJobs(step: DeliveryStep, batch: Batch<Parked>): Reply {
+  const worked = workedBy(step.state, batch)
+  if (worked === null) return ZERO
+  const jobs = batch.jobs.filter(job => {
+    if (worked.isLeased(job) === ZERO) return false
+    if (step.stream.has(job.entryId)) park(step, worked.group, job.entryId, job.names)
+    else settle(step, worked.group, job.entryId)
+    return true
+  })
+  trimAndReschedule(step, worked.group)
+  return integer(jobs.length)
+}
+
+function foreseeParking(
+  state: Keyspace,
+  _: Argv,
+  { now }: Forecasting,
+  batch: Batch<Parked>,
+): void {
+  const { key, jobs } = batch
+  foreseeCells(
+    state,
+    batch,
+    ({ names }) => names,
+    () => true,
+  )
+  foreseeDeletion(state, key, null, now)
+  foreseePendingJobs(state, key, () => jobs.map(({ entryId }) => entryId))
+}
+
+const parseAsks = batchOf(4, parseAsked)
+
+export const cellCommands: readonly CommandSpec[] = [
+  command<Batch<Asked>>('xjob|cell', {
+    parse: parseAsks,
+    level,
+    standsFor: needsRightsOf(READS_JOBS),
+    // A full node begins no journal, so that the jobs which have one can end.
+    isThere(state, argv) {
+      const batch = parseAsks(argv)
+      return isError(batch) || !batch.jobs.some(job => lacksJournal(state, batch.key, job))
+    },
+    query: readCells,
+  }),
+  command<Batch<Opened>>('xjob|open', {
+    parse: batchOf(5, parseOpened),
+    level,
+    standsFor: needsRightsOf(READS_JOBS, ENDS_JOBS),
+    forecast: (state, _argv, _at, batch) =>
+      foreseeCells(
+        state,
+        batch,
+        ({ name }) => [name],
+        ({ children }) => children !== null,
+      ),
+    apply: onQueue(({ jobs }) => array(jobs.map(() => ZERO)), openCells),
+  }),
+  command<Batch<Parked>>('xjob|park', {
+    parse: parseParked,
+    level,
+    standsFor: needsRightsOf(ENDS_JOBS),
+    forecast: foreseeParking,
+    apply: onQueue(() => ZERO, parkJobs),
+  }),
+]

@@ -1,0 +1,54 @@
+// Tells the sweep which records of a table of cells are needed.
+//
+// Trims, XDEL and DEL end no journal. So the sweep looks for the job of each one, and ends it if the job is gone.
+
+import type { Ms } from '../../../base/types.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
+import { entryPresenceOf } from '../jobs/record-expiry.ts'
+import type { TableRecord } from '../jobs/table/table-record.ts'
+import { compareIds, earlierId, MAX_ID, type StreamId } from '../stream-id.ts'
+import { backlogIn } from '../tenants/backlogs.ts'
+import { Journal, journalsOf } from './journal.ts'
+import type { Place } from './journals.ts'
+
+/** It serves one step of the sweep. */
+export class CellNeeds {
+  readonly #state: Keyspace
+  readonly #queue: string
+  readonly #now: Ms
+  #backlogsFrom: StreamId | null = null
+
+  constructor(state: Keyspace, queue: string, now: Ms) {
+    this.#state = state
+    this.#queue = queue
+    this.#now = now
+  }
+
+  isNeeded({ id, entryId, deliveries: nonce }: TableRecord): boolean {
+    const [state, queue] = [this.#state, this.#queue]
+    if (id.startsWith('@')) {
+      const value = state.inspect(queue)
+      return value?.type === 'stream' && value.queue?.letters?.has(entryId) === true
+    }
+    const journals = journalsOf(state, queue)
+    const row = journals?.named(entryId, nonce)
+    if (!journals || !row) return false
+    if (this.#hasJob(journals.whereIs(row))) return true
+    state.stream(queue)
+    new Journal(state, queue, journals, row).end(this.#now)
+    state.noteChange(queue)
+    return false
+  }
+
+  #hasJob({ stream, entryId }: Place): boolean {
+    const [state, queue] = [this.#state, this.#queue]
+    if (stream !== 'backlog')
+      return entryPresenceOf(state, queue, { location: stream, entryId }, () => true) !== false
+    // A row does not name its tenant, so its job counts as gone only when no backlog has one that old.
+    this.#backlogsFrom ??= [...state.table.backlogs.of(queue).keys()].reduce(
+      (first, tenant) => earlierId(first, backlogIn(state, queue, tenant)?.firstId() ?? MAX_ID),
+      MAX_ID,
+    )
+    return compareIds(entryId, this.#backlogsFrom) >= 0
+  }
+}

@@ -1,0 +1,49 @@
+// Gives a job a signal. The job may be anywhere: the cell stays until its handler asks for it.
+
+import { type ApplyContext, isError } from '../../command.ts'
+import { type ErrorReply, fail } from '../../replies/reply.ts'
+import { TaskBudget } from '../delivery/step.ts'
+import { targetOf } from '../delivery/target.ts'
+import type { FoundJob, JobQueue } from '../jobs/job-queue.ts'
+import { cellTableOf, RECORD_BYTES, takesRoom } from './cell-table.ts'
+import { otherKind } from './errors.ts'
+import { Journal } from './journal.ts'
+import { JOURNAL_BYTES, placeOf } from './journals.ts'
+import { wake } from './parking.ts'
+
+/** See `JobServiceSignalResponse` in job_service.proto. */
+export type SignalOutcome = 'accepted' | 'duplicate' | 'late'
+
+export const noSuchJob = fail('ERR no such job: the queue does not know it, or it is done')
+const isSchedule = fail('ERR no such job: a schedule takes no signal, only the jobs that it adds')
+
+/** The name and the value are latin1 text. */
+export function signalJob(
+  { state, key }: JobQueue,
+  job: FoundJob | null,
+  { name, value }: { readonly name: string; readonly value: string },
+  at: ApplyContext,
+): SignalOutcome | ErrorReply {
+  if (!job?.fields || job.state === 'done') return noSuchJob
+  if (job.notes?.has('@rule')) return isSchedule
+  const known = Journal.at(state, key, placeOf(job))
+  const found = known?.find(name) ?? null
+  if (found !== null && found.kind !== 'signal') return otherKind(found.kind, 'signal')
+  if (found?.isTimedOut) return 'late'
+  if (found?.endedAt) return found.record.result === value ? 'accepted' : 'duplicate'
+  const refusal = found === null ? Journal.refusalOf(state, key, known) : null
+  if (refusal !== null) return refusal
+  if (!takesRoom(state, cellTableOf(state, key), JOURNAL_BYTES + RECORD_BYTES + value.length))
+    return state.shared.growth.refuse()
+  // The queue's own stream has the row, and a delayed job may be older than that stream.
+  const step = targetOf({ state, at, budget: new TaskBudget() }, key)
+  if (isError(step)) return step
+  const journal = known ?? Journal.begin(step, placeOf(job))
+  const cell = found ?? journal.add(name, 'signal', at.now)
+  cell.isTimedOut = cell.dueAt > 0 && cell.dueAt <= at.now
+  cell.endedAt = at.now
+  cell.record.result = cell.isTimedOut ? '' : value
+  journal.put(cell, at)
+  wake(step, journal, cell)
+  return cell.isTimedOut ? 'late' : 'accepted'
+}
