@@ -28,13 +28,15 @@ export class IdsLoad {
   added = 0
   done = 0
   readonly #cluster: LocalCluster
+  readonly #node: number
 
-  constructor(cluster: LocalCluster) {
+  constructor(cluster: LocalCluster, node = 1) {
+    this.#node = node
     this.#cluster = cluster
   }
 
   async with<T>(use: (pipe: Pipe) => Promise<T>): Promise<T> {
-    const pipe = await Pipe.open(this.#cluster.respPort(1), SILENT_MS)
+    const pipe = await Pipe.open(this.#cluster.respPort(this.#node), SILENT_MS)
     return await use(pipe).finally(() => pipe.close())
   }
 

@@ -38,6 +38,7 @@ import { partitionsPhase } from './phase-partitions.ts'
 import { RELEASE_ROWS, releasePhase } from './phase-release.ts'
 import { scalePhase } from './phase-scale.ts'
 import { tenantsPhase } from './phase-tenants.ts'
+import { waitingPhase } from './phase-waiting.ts'
 import { weightPhase } from './phase-weight.ts'
 import { stopAll } from './processes.ts'
 import { holds, machineFacts, printRows, type Row } from './report.ts'
@@ -124,6 +125,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   history: historyPhase,
   ids: idsPhase,
   tenants: tenantsPhase,
+  waiting: waitingPhase,
   flood: floodPhase,
   backlogs: backlogsPhase,
   neighbours: neighboursPhase,

@@ -24,7 +24,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'delayed entries move from memory to disk',
   'a producer can repeat a command that found no memory for its delivery',
   'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys, one command appends a batch, a failure keeps its stack',
-  'silent producers are forgotten, a late ack is ignored, a replay runs a retried job once, a restore fills a queue that was made anew, ids live in a table on disk',
+  'silent producers are forgotten, a late ack is ignored, a replay runs a retried job once, a restore fills a queue that was made anew, ids live in a table on disk, jobs have tenants, steps and children',
 ]
 
 /** The only level of builds that name none. */

@@ -61,6 +61,8 @@ const id = fc.oneof(
 const ids = some(id)
 const tenant = fc.constantFrom('a', 'a', 'b:@')
 const job = fc.oneof(words('ENTRY', id), words('ID', digit, maybe('TENANT', tenant)))
+/** journals.test.ts has runs in which such commands find their jobs. */
+const leased = words(consumer, id, '1')
 const filter = words(maybe('TENANT', tenant), maybe('PREFIX', digit), maybe('ERROR', 'a'))
 const condition = maybe('IF', fc.constantFrom('waiting', 'dead'), filter)
 const ofGroup = fc.constantFrom<ArgvBuilder>([], [], ['GROUP', 'g'], ['GROUP', 'workers'])
@@ -422,6 +424,14 @@ const WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|remove': words(stream, job, condition, ofGroup),
   'xjob|retry': words(stream, job, condition, ofGroup),
   'xjob|shorten': words(stream, span),
+  'xjob|signal': words(stream, job, digit, value),
+  'xjob|open': words(stream, leased, digit, fc.constantFrom('step', 'sleep', 'signal'), digit),
+  'xjob|park': words(stream, leased, '1', digit),
+  'xjob|fill': words(stream, leased, digit, digit, 'done', value),
+  'xjob|seal': words(stream, leased, digit),
+  'xjob|report': words(stream, stream, '1-1.1', digit, 'a:0', 'dead', value),
+  'xjob|children': words(stream, fc.constantFrom('LOOK', 'RETRY'), 'a', '', '010', digit),
+  'xjob|sent': words(stream, id),
   'xjob|tenant': words(stream, tenant, fc.oneof(tenantSettings, fc.constant('{"pausedForMs":9}'))),
   xnack: words(
     stream,
@@ -526,6 +536,10 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xinfo|storage': words(stream),
   'xinfo|stream': words(stream, fc.constantFrom<ArgvBuilder>([], ['FULL'])),
   'xjob|describe': words(stream),
+  'xjob|cell': words(stream, leased, digit, 'step'),
+  'xjob|cells': words(stream, id, '0'),
+  'xjob|letters': words(stream, digit),
+  'xjob|outcomes': words(stream, id, digit, '0'),
   'xjob|get': words(stream, job, ofGroup),
   'xjob|list': words(
     stream,

@@ -48,7 +48,7 @@ export class Handlers {
   }
 
   #advance(job, handler, how, value): void {
-    let next
+    let next = null
     try {
       next = handler[how](value)
     } catch (error) {

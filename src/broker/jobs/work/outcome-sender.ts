@@ -179,7 +179,7 @@ export class OutcomeSender {
         return
       }
       const delay =
-        reply.kind === 'error' && !this.#drops(reply, attempt) ? link.failed(reply) : null
+        reply.kind === 'error' && !this.#drops(reply, attempt, outcome) ? link.failed(reply) : null
       if (delay === null) this.#settle(items)
       else {
         if (reply.kind === 'error' && !isFailover(reply)) this.#dropStacks(items)
@@ -201,14 +201,15 @@ export class OutcomeSender {
 
   /**
    * The worker must go on draining a node that has no memory for a dead letter. It must also outlast a job whose plain
-   * queue has given way to a list of partitions.
+   * queue has given way to a list of partitions, and one that has lost a cell.
    */
-  #drops(error: ErrorReply, { entry }: Attempt): boolean {
+  #drops(error: ErrorReply, { entry }: Attempt, { kind }: Outcome): boolean {
     if (isWrongType(error)) {
       this.#link.warn(`the outcome of job ${entry} is dropped: ${error.text}`)
       return true
     }
-    if (reasonOf(error) !== 'OOM') return isQueueMissing(error)
+    const lacksCell = kind === 'parked' && reasonOf(error) === 'DATALOSS'
+    if (reasonOf(error) !== 'OOM' && !lacksCell) return isQueueMissing(error)
     this.#link.warn(`job ${entry} fails only when its lease ends: ${error.text}`)
     return true
   }

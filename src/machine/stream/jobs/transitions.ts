@@ -1,6 +1,6 @@
-// The life of a job. Whatever moves or ends a job tells `moveJob`, which updates the job's record, the queue's trail
-// and its counts in the same log entry, as well as the job's journal and the letter to its parent. A record changes only
-// if it names the very entry, since a later job may have its `id`.
+// The life of a job. Whatever moves or ends a job tells `moveJob`, which updates the job's record and journal, the
+// queue's trail and its counts in the same log entry, and writes to its parent. A record changes only if it names the
+// very entry, since a later job may have its `id`.
 //
 //   From      Event               To                   New entry
 //   nothing   add                 waiting or delayed   in the queue, in a backlog, or in `{q}:later`

@@ -4,8 +4,8 @@
 //   journal:cell:index   the outcome of a child
 //   @key                 a letter (letters.ts)
 //
-// Each record has the name of its journal, or the key of its letter, as its entry. It is needed while the queue has that
-// row, so nothing is written when a job ends.
+// Each record has the name of its journal, or the key of its letter, as its entry. It is needed while the queue has
+// that row, so nothing is written when a job ends.
 
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -60,8 +60,8 @@ export function takesRoom(state: Keyspace, table: JobTable | null, bytes: number
 }
 
 /**
- * Notes that nothing needs `count` records any more. They may be behind the cells of a job that waits for weeks, so once
- * they are half of the table, the sweep goes through all of it.
+ * Notes that nothing needs `count` records any more. They may be behind the cells of a job that waits for weeks, so
+ * once they are half of the table, the sweep goes through all of it.
  */
 export function noteOrphans(table: JobTable | null, count: number, now: Ms): void {
   if (table === null || count === 0) return

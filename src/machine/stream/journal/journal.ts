@@ -178,16 +178,17 @@ export class Journal {
     if (replaced === null) this.row.recordCount += 1
   }
 
-  /** Asks for the block that `find` reads, unless another name has the same hash. */
+  /** Asks for the block that `find` reads, unless another name has the same hash, or it is known to be lost. */
   foresee(name: string): void {
     this.foreseeAt(this.#hashOf(name))
   }
 
   foreseeAt(hash: number): void {
-    if (this.#table?.stream.storedBytes) foreseeRecord(this.#table, `${this.text}:${hash}`)
+    if (this.#table?.stream.storedBytes) foreseeRecord(this.#table, `${this.text}:${hash}`, true)
   }
 
   foreseeOutcome(cell: Pick<Cell, 'hash'>, index: number): void {
-    if (this.#table?.stream.storedBytes) foreseeRecord(this.#table, this.#outcomeId(cell, index))
+    if (this.#table?.stream.storedBytes)
+      foreseeRecord(this.#table, this.#outcomeId(cell, index), true)
   }
 }

@@ -15,7 +15,7 @@ const EXPECTED: Readonly<Record<Trait, string>> = {
   combinesStrings: 'bitop pfcount pfmerge',
   copies: `bitop copy sort ${STORES}`,
   doesTasks: `xcfgset xclaim xgroup|cfgset xgroup|create xgroup|delconsumer xgroup|destroy xgroup|setid
-    xreadgroup xjob|define xjob|join xjob|remove xjob|retry`,
+    xreadgroup xjob|children xjob|define xjob|join xjob|park xjob|remove xjob|retry`,
   replyShowsWork: `hgetall hkeys hvals hrandfield lrange smembers srandmember xrange xrevrange xread xreadgroup
     xinfo|consumers xinfo|entry xinfo|groups xinfo|settings xinfo|stream`,
   writesInPlace: 'setbit setrange',

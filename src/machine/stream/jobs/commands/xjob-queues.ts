@@ -188,8 +188,8 @@ function drop(
 }
 
 /**
- * The stream comes first, together with its tables and the delayed jobs that would make it again. Streams that the queue
- * shares with another follow in a list of their own, if there are any.
+ * The stream comes first, together with its tables and the delayed jobs that would make it again. Streams that the
+ * queue shares with another follow in a list of their own, if there are any.
  */
 function keysOf(
   state: Keyspace,

@@ -33,10 +33,11 @@ export function storedTableOf(
 }
 
 /** Asks for the blocks that `JobTable.find` reads. A new id almost never needs one. */
-export function foreseeRecord({ index, stream }: JobTable, id: string): void {
+export function foreseeRecord({ index, stream }: JobTable, id: string, skipsLost = false): void {
   for (const generation of index.generations)
     for (const seq of generation.candidatesOf(id))
-      foreseeAlone(stream.runs, { ms: generation.ms, seq })
+      if (!skipsLost || !index.isLost(generation.ms, seq))
+        foreseeAlone(stream.runs, { ms: generation.ms, seq })
 }
 
 /** Asks for the records that jobs need to move. Those of a backlog are neighbours, so later ones are loaded ahead. */

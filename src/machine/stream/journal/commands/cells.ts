@@ -171,7 +171,7 @@ function readCells(state: Keyspace, all: Batch<Asked>, at: ApplyContext): Reply 
   return array(replies)
 }
 
-/** The reply for a cell that does not exist. It has any error that would follow only after a step's function has run. */
+/** The reply for a cell that does not exist. It has any error that would otherwise follow the step's function. */
 function absence(
   state: Keyspace,
   key: string,

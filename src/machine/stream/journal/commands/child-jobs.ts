@@ -143,7 +143,7 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, args: Args): vo
   const table = JobTable.of(state, key)
   if (table === null || state.table.longStreams.stored.size === 0) return
   const [children] = pageOf(table, args)
-  for (const { id } of children) foreseeRecord(table, id)
+  for (const { id } of children) foreseeRecord(table, id, true)
   for (const { id } of children) {
     const record = table.find(id, false, true)
     if (record === null || record.isGone || record.location === 'done') continue

@@ -23,10 +23,10 @@ export const FIRST_JOB_WORD = 4
 
 export type LeasedJob = { readonly entryId: StreamId; readonly delivery: Half }
 export type OfWorker = { readonly key: string; readonly worker: string }
-/** `isLeased` says the same as XCLAIM RENEW unless it is true: 0 if that delivery is over, or -1 if its job was removed. */
 export type Worked = {
   readonly stream: Stream
   readonly group: Group
+  /** Otherwise it answers as XCLAIM RENEW does: 0 if that delivery is over, or -1 if its job was removed. */
   isLeased(job: LeasedJob): true | Reply
 }
 

@@ -47,7 +47,7 @@ function readLetters(state: Keyspace, { key, route }: Asked, at: ApplyContext): 
   const [table, stored] = [cellTableOf(state, key), storedCellsOf(state, key)]
   const fitting = stored ? (4 * PAGE_BYTES * stored.stream.length) / stored.stream.bytes : BATCH_MAX
   const keys = unsent?.due(route, at.now, Math.min(BATCH_MAX, Math.ceil(fitting))) ?? []
-  if (stored !== null) for (const each of keys) foreseeRecord(stored, letterIdOf(each))
+  if (stored !== null) for (const each of keys) foreseeRecord(stored, letterIdOf(each), true)
   const items: Reply[] = []
   let bytes = 0
   for (const id of keys) {
