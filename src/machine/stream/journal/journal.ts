@@ -178,13 +178,14 @@ export class Journal {
     if (replaced === null) this.row.recordCount += 1
   }
 
-  /** Asks for the block that `find` reads, unless another name has the same hash, or it is known to be lost. */
-  foresee(name: string): void {
-    this.foreseeAt(this.#hashOf(name))
+  /** Asks for the block that `find` reads with these arguments, unless another name has the same hash. */
+  foresee(name: string, skipsLost = false): void {
+    this.foreseeAt(this.#hashOf(name), skipsLost)
   }
 
-  foreseeAt(hash: number): void {
-    if (this.#table?.stream.storedBytes) foreseeRecord(this.#table, `${this.text}:${hash}`, true)
+  foreseeAt(hash: number, skipsLost = true): void {
+    if (this.#table?.stream.storedBytes)
+      foreseeRecord(this.#table, `${this.text}:${hash}`, skipsLost)
   }
 
   foreseeOutcome(cell: Pick<Cell, 'hash'>, index: number): void {

@@ -125,13 +125,14 @@ function foreseeCells<T extends LeasedJob>(
   { key, jobs }: Batch<T>,
   namesOf: (job: T) => readonly string[],
   readsEntry: (job: T) => boolean,
+  skipsLost = false,
 ): void {
   const stored = storedAt(state, key)
   for (const job of stored === null ? [] : jobs.filter(readsEntry))
     foreseeAlone((stored as Stream).runs, job.entryId)
   for (const job of storedCellsOf(state, key) === null ? [] : jobs) {
     const journal = Journal.at(state, key, inQueue(job.entryId))
-    for (const name of namesOf(job)) journal?.foresee(name)
+    for (const name of namesOf(job)) journal?.foresee(name, skipsLost)
   }
 }
 
@@ -270,6 +271,7 @@ function foreseeParking(
     batch,
     ({ names }) => names,
     () => true,
+    true,
   )
   foreseeDeletion(state, key, null, now)
   foreseePendingJobs(state, key, () => jobs.map(({ entryId }) => entryId))

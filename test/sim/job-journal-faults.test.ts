@@ -1,0 +1,85 @@
+// Journals under rare conditions: repeated requests, replays, large replies and lost blocks.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ExtentScenario, LEADER, STREAM } from './extent-scenario.ts'
+import { children, HandlerSite, step } from './job-handlers.ts'
+import { formatPlain } from './plain.ts'
+import { kill } from './pop-faults.ts'
+import { RedisClient } from './redis-client.ts'
+
+const Q = `${STREAM}er`
+const HOUR = 3_600_000
+const MIB = 1024 * 1024
+
+const say = (site, ...words) => new RedisClient(site, site.leader('q')).ask(words.map(String))
+
+/** Its group is too large for a rehearsal, so only forecasts keep commands from lost blocks. */
+class CrowdedScenario extends ExtentScenario {
+  #padding = 0
+
+  constructor(name) {
+    super(name, {}, { blockEntries: 50 })
+    this.do('XGROUP', 'CREATE', Q, 'workers', '0', 'MKSTREAM')
+    this.do('XGROUP', 'CFGSET', Q, 'workers', 'LEASE', HOUR, 'MAXDELIVERIES', 2)
+    for (let i = 0; i < 20; i += 1)
+      this.do('XGROUP', 'CREATECONSUMER', Q, 'workers', `${i}`.padEnd(60_000))
+  }
+
+  try(...words) {
+    return formatPlain(this.say(this.line(this.leaderOf(this.shard)), ...words.map(String)))
+  }
+
+  do(...words) {
+    const reply = this.try(...words)
+    assert.doesNotMatch(reply, /ERR|DATALOSS|TRYAGAIN|OOM|MOVED/)
+    return reply
+  }
+
+  /** @returns the entry of a job that the worker `w` holds */
+  lease(id) {
+    this.do('XADD', Q, 'JOB', HOUR, 'TABLE', '*', 'data', 1, 'id', id)
+    const reply = this.do('XREADGROUP', 'GROUP', 'workers', 'w', 'STREAMS', Q, '>')
+    return reply.match(/\d{13}-\d+/)[0]
+  }
+
+  /** All replicas lose the oldest records of one table. */
+  lose(table) {
+    for (let i = 0; i < 2; i += 1) {
+      const names = Array.from({ length: 260 }, () => `pad${this.#padding++}`)
+      const jobs = names.flatMap(id => [2, 'data', 1, 'id', id])
+      this.do('XADDMANY', Q, names.length, 'JOB', HOUR, 'TABLE', 'DELAY', HOUR, '*', ...jobs)
+      for (const id of names) this.do('XJOB', 'SIGNAL', Q, 'ID', id, 'go', 1)
+      this.pass(1_500)
+    }
+    this.save()
+    const [{ extent }] = this.machineAt(LEADER).keyspace.inspect(`${Q}:${table}`).runs.stored()
+    for (const node of this.running) this.damage(node, extent, 'block')
+  }
+
+  /** The first refusal lets the table note its loss, and later ones must not differ. */
+  expectLoss(...words) {
+    for (let i = 0; i < 2; i += 1) {
+      assert.match(this.try('XJOB', ...words), /DATALOSS/)
+      this.pass(5_000)
+    }
+  }
+
+  expectAlive() {
+    this.run('INCR', `${STREAM}count`)
+    this.pass(500)
+    this.cluster.invariants.compareStates(this.running)
+    for (const node of this.running) assert.equal(this.cluster.machine(node).lives, 1)
+  }
+}
+
+test('a signal or a result for a lost cell is refused before it reaches the log', () => {
+  const story = new CrowdedScenario('lost cell')
+  const entry = story.lease('p')
+  story.do('XJOB', 'OPEN', Q, 'w', entry, 1, 'one', 'step', 1, entry, 1, 'go', 'signal', '')
+  story.lose('@cells')
+  story.expectLoss('SIGNAL', Q, 'ID', 'p', 'go', 1)
+  story.expectLoss('OPEN', Q, 'w', entry, 1, 'one', 'step', 2)
+  story.do('XJOB', 'PARK', Q, 'w', entry, 1, 1, 'go')
+  story.expectAlive()
+})
