@@ -83,3 +83,15 @@ test('a signal or a result for a lost cell is refused before it reaches the log'
   story.do('XJOB', 'PARK', Q, 'w', entry, 1, 1, 'go')
   story.expectAlive()
 })
+
+test('the retry of a child whose record is lost is refused before it reaches the log', () => {
+  const story = new CrowdedScenario('lost child')
+  story.lease('token:0')
+  story.lose('@jobs')
+  story.expectLoss('GET', Q, 'ID', 'token:0')
+  story.try('XJOB', 'REMOVE', Q, 'ID', 'token:0')
+  story.pass(5_000)
+  story.expectLoss('CHILDREN', Q, 'RETRY', 'token', '', '0', 0)
+  story.do('XJOB', 'CHILDREN', Q, 'LOOK', 'token', '', '0', 0)
+  story.expectAlive()
+})

@@ -143,7 +143,8 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, args: Args): vo
   const table = JobTable.of(state, key)
   if (table === null || state.table.longStreams.stored.size === 0) return
   const [children] = pageOf(table, args)
-  for (const { id } of children) foreseeRecord(table, id, true)
+  // RETRY frees the id of a child that it does not find, and for that it reads even a lost record.
+  for (const { id } of children) foreseeRecord(table, id, action !== 'RETRY')
   for (const { id } of children) {
     const record = table.find(id, false, true)
     if (record === null || record.isGone || record.location === 'done') continue
