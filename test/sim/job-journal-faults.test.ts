@@ -95,3 +95,18 @@ test('the retry of a child whose record is lost is refused before it reaches the
   story.do('XJOB', 'CHILDREN', Q, 'LOOK', 'token', '', '0', 0)
   story.expectAlive()
 })
+
+test('a result is stored although a repeated request for its step is still under way', () => {
+  const site = new HandlerSite('repeated')
+  const worker = site.worker({ takesCells: true })
+  const answers = []
+  worker.onFrame = ({ cells }) => answers.push(...cells.map(({ kind }) => kind))
+  site.start('a')
+  const call = { token: site.nth(worker, 1).token, call: 1, name: 'one' }
+  const result = { ...call, kind: 'result', value: Buffer.from('1') }
+  worker.send({ cells: [{ ...call, kind: 'step' }, result, result] })
+  site.pass(1_000)
+  assert.equal(answers.length, 2)
+  assert.ok(answers.includes('value'))
+  assert.equal(site.job('a').cells[0].state, 'done')
+})

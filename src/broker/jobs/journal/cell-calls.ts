@@ -79,8 +79,11 @@ export class CellCalls {
     }
     const { attempt, link, cells } = held
     attempt.calls ??= new Map()
-    if (attempt.calls.get(name)?.isOpen === true) return
-    const use = { call, isOpen: true }
+    const earlier = attempt.calls.get(name)
+    const isResult = request.kind === 'result'
+    // A repetition shares the answer of the open request, but the answer to a step is none to its result.
+    if (earlier?.isOpen === true && (earlier.isResult || !isResult)) return
+    const use = { call, isResult, isOpen: true }
     attempt.calls.set(name, use)
     const bytes = bytesOf(request)
     this.bytes += bytes
@@ -95,7 +98,7 @@ export class CellCalls {
     const refused = (reply: Reply): void => end(this.#answerTo(attempt, link, reply))
     const ask = (argument: Word | null, next: (items: readonly Reply[]) => void): void => {
       const done = (reply: Reply): void => {
-        const waits = request.kind === 'result' && isError(reply) && isTransient(reply)
+        const waits = isResult && isError(reply) && isTransient(reply)
         if (reply.kind === 'array') next(itemsOf(reply))
         else if (waits && attempt.isLeased) this.#askLater(link, reply, () => ask(argument, next))
         else refused(reply)

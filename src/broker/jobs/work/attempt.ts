@@ -89,7 +89,10 @@ export class Attempt {
   /** `at` is monotonic. */
   cancelled: { readonly reason: CancelReason; readonly at: Ms } | null = null
   /** The names that its handler has used for cells, each with its call, and whether a request is under way. */
-  calls: Map<string, { readonly call: number; isOpen: boolean }> | null = null
+  calls: Map<
+    string,
+    { readonly call: number; readonly isResult: boolean; isOpen: boolean }
+  > | null = null
   /** A request for a cell has failed, so its handler may have returned without the work. */
   lacksCell = false
   /** Null: its time limit is not running. */
