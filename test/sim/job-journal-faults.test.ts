@@ -110,3 +110,17 @@ test('a result is stored although a repeated request for its step is still under
   assert.ok(answers.includes('value'))
   assert.equal(site.job('a').cells[0].state, 'done')
 })
+
+test('the replies for cells end after about a mebibyte, also those of writes', () => {
+  const site = new HandlerSite('replies')
+  const worker = site.worker({ worker: 'w' })
+  site.start('a', null, { order: 'o'.repeat(60_000) })
+  const { entry } = site.nth(worker, 1)
+  say(site, 'XJOB', 'OPEN', 'q', 'w', entry, 1, 'large', 'step', 'x'.repeat(MIB))
+  const countOf = (action, count, ...words) => {
+    const jobs = Array(count).fill([entry, 1, ...words])
+    return say(site, 'XJOB', action, 'q', 'w', ...jobs.flat()).length
+  }
+  assert.equal(countOf('OPEN', 8, 'large', 'step', ''), 1)
+  assert.equal(countOf('CELL', 40, 'none', 'children'), 18)
+})

@@ -46,3 +46,9 @@ export function cellReply(
     ...[marks, phase, tenant, link].map(each => nameReply(each)),
   ])
 }
+
+/** The size of the texts in a reply for one cell, which may also be a refusal. */
+export function bytesOfCell(reply: Reply): number {
+  const items = reply.kind === 'array' ? reply.items : []
+  return items.reduce((sum, item) => sum + (item.kind === 'bulk' ? item.bytes.length : 0), 0)
+}

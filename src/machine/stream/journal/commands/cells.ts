@@ -35,7 +35,7 @@ import { BATCH_MAX, CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from '../for
 import { Journal, journalsOf } from '../journal.ts'
 import { inQueue, JOURNAL_BYTES } from '../journals.ts'
 import { park } from '../parking.ts'
-import { cellReply, stateReply } from './cell-reply.ts'
+import { bytesOfCell, cellReply, stateReply } from './cell-reply.ts'
 import {
   badJobs,
   ENDS_JOBS,
@@ -53,7 +53,7 @@ import {
   workedBy,
 } from './leased.ts'
 
-/** A reply ends after the cell that reaches this size, and the node asks again for the others. */
+/** A reply ends after the cell that reaches this size, and the node asks again for the others. It decides the state. */
 const REPLY_BYTES = 1024 * 1024
 /** A read asks the disk for about so much at a time. */
 const FORESEEN_BYTES = 8 * 1024 * 1024
@@ -151,25 +151,30 @@ function readCells(state: Keyspace, all: Batch<Asked>, at: ApplyContext): Reply 
     job.kind === 'children' || lacksJournal(state, key, job)
   foreseeCells(state, { ...all, jobs }, ({ name }) => [name], readsEntry)
   foreseePendingJobs(state, key, () => jobs.filter(readsEntry).map(({ entryId }) => entryId), true)
+  const [replies, bytes] = firstReplies(jobs, job => {
+    const lease = worked.isLeased(job)
+    if (lease !== true) return lease
+    const journal = Journal.at(state, key, inQueue(job.entryId))
+    const cell = journal?.find(job.name) ?? null
+    if (journal === null || cell === null) return absence(state, key, worked.stream, job, journal)
+    if (cell.kind !== job.kind) return otherKind(cell.kind, job.kind)
+    return isFinal(journal, cell) ? cellReply(journal, cell) : stateReply('waiting')
+  })
+  at.room.item(bytes)
+  return replies
+}
+
+/** Serves jobs until their replies have REPLY_BYTES. @returns those replies, and their size */
+function firstReplies<T>(jobs: readonly T[], serve: (job: T) => Reply): [Reply, number] {
   const replies: Reply[] = []
   let bytes = 0
   for (const job of jobs) {
-    const lease = worked.isLeased(job)
-    const journal = lease === true ? Journal.at(state, key, inQueue(job.entryId)) : null
-    const cell = journal?.find(job.name) ?? null
-    if (lease !== true) replies.push(lease)
-    else if (journal === null || cell === null)
-      replies.push(absence(state, key, worked.stream, job, journal))
-    else if (cell.kind !== job.kind) replies.push(otherKind(cell.kind, job.kind))
-    else if (!isFinal(journal, cell)) replies.push(stateReply('waiting'))
-    else {
-      replies.push(cellReply(journal, cell))
-      bytes += cell.record.result.length + (cell.children?.marks.length ?? 0)
-      if (bytes >= REPLY_BYTES) break
-    }
+    const reply = serve(job)
+    replies.push(reply)
+    bytes += bytesOfCell(reply)
+    if (bytes >= REPLY_BYTES) break
   }
-  at.room.item(bytes)
-  return array(replies)
+  return [array(replies), bytes]
 }
 
 /** The reply for a cell that does not exist. It has any error that would otherwise follow the step's function. */
@@ -238,12 +243,11 @@ function beginChildren(journal: Journal, cell: Cell, given: NewChildren, tenant:
 
 function openCells(step: DeliveryStep, batch: Batch<Opened>): Reply {
   const worked = workedBy(step.state, batch)
-  return array(
-    batch.jobs.map(job => {
-      const lease = worked?.isLeased(job) ?? ZERO
-      return lease === true ? openCell(step, job) : lease
-    }),
-  )
+  const [replies] = firstReplies(batch.jobs, job => {
+    const lease = worked?.isLeased(job) ?? ZERO
+    return lease === true ? openCell(step, job) : lease
+  })
+  return replies
 }
 
 function parkJobs(step: DeliveryStep, batch: Batch<Parked>): Reply {
