@@ -124,3 +124,23 @@ test('the replies for cells end after about a mebibyte, also those of writes', (
   assert.equal(countOf('OPEN', 8, 'large', 'step', ''), 1)
   assert.equal(countOf('CELL', 40, 'none', 'children'), 18)
 })
+
+test('a signal does not let the replay of a job that was done run its steps again', () => {
+  const site = new HandlerSite('replay')
+  site.call('configure', { settings: { keepFinished: 100 } })
+  let runs = 0
+  const handle = function* () {
+    yield step('charge', () => ++runs)
+  }
+  const { worker } = site.work('q', handle)
+  const { entry } = site.start('a')
+  site.resultOf('a')
+  worker.send({ drain: true })
+  site.pass(100)
+  site.call('seek', { group: 'workers', time: 0 })
+  const outcome = site.signal(entry, 'go', 1, { by: 'entry' })
+  site.work('q', handle)
+  site.pass(500)
+  assert.equal(runs, 1)
+  assert.match(outcome.text, /no such job/)
+})

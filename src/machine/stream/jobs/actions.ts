@@ -99,7 +99,7 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
 }
 
 /** After a seek back, a job waits, runs or dies again while its record still says that it is done. */
-function isReplayed({ state, key }: JobQueue, job: FoundJob, at: ApplyContext): boolean {
+export function isReplayed({ state, key }: JobQueue, job: FoundJob, at: ApplyContext): boolean {
   if (at.level < SHARED_QUEUES_LEVEL) return false
   const { location, notes } = job
   const origin = at.level >= TABLE_LEVEL && location === 'dead' && notes ? idOf(notes, '@id') : null

@@ -4,6 +4,7 @@ import { type ApplyContext, isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { TaskBudget } from '../delivery/step.ts'
 import { targetOf } from '../delivery/target.ts'
+import { isReplayed } from '../jobs/actions.ts'
 import type { FoundJob, JobQueue } from '../jobs/job-queue.ts'
 import { cellTableOf, RECORD_BYTES, takesRoom } from './cell-table.ts'
 import { otherKind } from './errors.ts'
@@ -19,12 +20,14 @@ const isSchedule = fail('ERR no such job: a schedule takes no signal, only the j
 
 /** The name and the value are latin1 text. */
 export function signalJob(
-  { state, key }: JobQueue,
+  queue: JobQueue,
   job: FoundJob | null,
   { name, value }: { readonly name: string; readonly value: string },
   at: ApplyContext,
 ): SignalOutcome | ErrorReply {
-  if (!job?.fields || job.state === 'done') return noSuchJob
+  const { state, key } = queue
+  // A journal would let the replay of a job that was done run its steps again.
+  if (!job?.fields || job.state === 'done' || isReplayed(queue, job, at)) return noSuchJob
   if (job.notes?.has('@rule')) return isSchedule
   const known = Journal.at(state, key, placeOf(job))
   const found = known?.find(name) ?? null
