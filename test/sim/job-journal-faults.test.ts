@@ -144,3 +144,27 @@ test('a signal does not let the replay of a job that was done run its steps agai
   assert.equal(runs, 1)
   assert.match(outcome.text, /no such job/)
 })
+
+test('a queue gets no partitions while it has the outcome of a child to tell', () => {
+  const site = new HandlerSite('conversion', { shards: 3, replicas: 1 })
+  const down = site.leader('q')
+  const queue = [...'abcdefgh'].find(each => site.leader(each) !== down)
+  site.at = site.leader(queue)
+  site.work('q', function* () {
+    return yield children('parts', queue, [{ data: 7 }])
+  })
+  site.start('p')
+  site.reaches('p', 'parked')
+  const restart = kill(site, down)
+  site.work(queue, ({ data }) => data)
+  site.pass(1_000)
+  const convert = () => site.call('configure', { queue, partitions: 1, settings: {} })
+  const refusal = convert()
+  // A report that is on its way by now must not save the outcome.
+  site.pass(20_000)
+  restart()
+  assert.deepEqual(site.resultOf('p', {}, 400_000), [7])
+  assert.match(refusal.text, /has yet to tell/)
+  site.pass(1_000)
+  assert.equal(convert()?.text, undefined)
+})

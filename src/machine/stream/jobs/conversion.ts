@@ -63,6 +63,8 @@ function obstacleIn(state: Keyspace, key: string, stream: Stream | null): string
     return 'has entries. Let its workers finish them with keepFinished 0'
   if (dead.some(each => hasEntries(state, each))) return 'has dead jobs. Retry or remove them'
   if (stream === null) return null
+  if (stream.queue?.letters?.size)
+    return 'has yet to tell the parents or children of its jobs. Wait for that'
   if (stream.groups.size - Number(stream.groups.has(WORKERS)) > GROUPS_MAX)
     return `has over ${GROUPS_MAX} further groups. Delete some`
   for (const [name, group] of stream.groups) {
