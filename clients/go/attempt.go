@@ -28,6 +28,8 @@ type attempt struct {
 	ctx    *jobContext
 	done   atomic.Pointer[pb.JobOutcome] // the outcome with its result, if there is one
 
+	journal atomic.Pointer[journal] // nil until the handler asks for a cell, or returns
+
 	handling *Handling       // nil without middleware
 	inner    context.Context // the one that the handler has got, with the values of the middleware
 
@@ -60,9 +62,12 @@ func (a *attempt) run() {
 	err, isUnreadable := errExited, true
 	defer func() { a.finish(outcome) }()
 	defer func() {
+		parked := a.closeJournal()
 		switch {
 		case a.ctx.Err() != nil:
 			outcome = released(0) // the handler may have returned early because of that, with the work undone
+		case parked != nil:
+			outcome = &pb.JobOutcome{Outcome: &pb.JobOutcome_Parked{Parked: &pb.ParkedJob{Cells: parked}}}
 		case err == nil:
 			outcome = cmp.Or(a.done.Load(), plainDone)
 		case isUnreadable:
@@ -70,7 +75,7 @@ func (a *attempt) run() {
 		default:
 			outcome = outcomeOf(err)
 		}
-		if err != nil {
+		if err != nil && parked == nil {
 			a.report(err, isUnreadable)
 		}
 	}()
@@ -102,7 +107,7 @@ func (a *attempt) run() {
 		if wrap != nil {
 			return a.handleWithin(wrap, handle, data)
 		}
-		return handle(a.inner, a, data)
+		return a.settle(handle(a.inner, a, data))
 	})
 }
 
@@ -125,7 +130,7 @@ func (a *attempt) handleWithin(wrap wrapper[Handling], handle boundHandler, data
 	var cause error
 	err := around(a.inner, wrap, a.handling, func(ctx context.Context) error {
 		a.inner = ctx
-		if err := handle(ctx, a, data); err != nil {
+		if err := a.settle(catch(func() error { return handle(ctx, a, data) })); err != nil {
 			return err
 		}
 		cause = context.Cause(a.ctx)

@@ -20,7 +20,7 @@ type JobState string
 
 // The states of a job.
 const (
-	JobDelayed JobState = "delayed" // it waits for its time, or for the backoff after a failure
+	JobDelayed JobState = "delayed" // it waits for its time, or for the backoff after a failure, or is parked
 	JobWaiting JobState = "waiting" // it waits for a worker, or for an earlier job of its Order
 	JobRunning JobState = "running"
 	JobDone    JobState = "done"
@@ -64,6 +64,10 @@ type JobInfo[T any] struct {
 	AddedAt, DueAt, StartedAt, EndedAt time.Time
 
 	Tenant string // the one from Add, if any
+
+	WaitsFor string     // the name of a cell that a parked job waits for
+	Cells    []Cell     // its journal, oldest first. Only Get returns it, and a job that is done has none.
+	Parent   *JobParent // nil unless it is a child whose entry still exists
 }
 
 // Get returns the job that was added with an ID, or [ErrJobUnknown]. Like Wait, Retry and Remove, it also takes the ID
@@ -146,6 +150,7 @@ func infoOf[T any](job *pb.Job) JobInfo[T] {
 		Deliveries: int(job.Deliveries), Worker: job.Worker, Progress: job.Progress, Result: job.Result, Error: job.Error,
 		Group: cmp.Or(job.Group, workersGroup), Failure: storedFailure(job), Attempts: storedAttempts(job),
 		AddedAt: timeOf(job.AddTime), DueAt: timeOf(job.DueTime), StartedAt: timeOf(job.StartTime), EndedAt: timeOf(job.EndTime),
+		WaitsFor: job.WaitsFor, Cells: cellsOf(job), Parent: parentOf(job),
 	}
 	if interval, err := time.ParseDuration(job.Rule + "ms"); err == nil {
 		info.Every = Schedule{Name: job.Schedule, Interval: interval}

@@ -27,9 +27,12 @@ type Middleware struct {
 	//
 	// For AddAsync and AddMany it runs in a goroutine of its own. The caller waits until next is called, so the jobs
 	// keep their order.
+	//
+	// It also runs for each child whenever a handler calls [Children]. That next returns before the child is stored.
 	Add func(ctx context.Context, job *Adding, next func(context.Context) error) error
 	// Handle runs around each attempt, in the goroutine of the handler, which gets the context that is given to next.
 	// Its error counts as the handler's. If the attempt was cancelled and the handler returns nil, next returns the cause.
+	// If the job is parked, next returns [ErrParked], and the error of the middleware does not count.
 	Handle func(ctx context.Context, job *Handling, next func(context.Context) error) error
 }
 
@@ -85,6 +88,20 @@ func nest[J any](outer, inner wrapper[J]) wrapper[J] {
 	return func(ctx context.Context, job *J, next func(context.Context) error) error {
 		return around(ctx, outer, job, func(ctx context.Context) error { return around(ctx, inner, job, next) })
 	}
+}
+
+// throughAdd runs the work within the middleware for adds, if there is any, which cannot hide its failure.
+func (c *Client) throughAdd(ctx context.Context, job *Adding, work func(context.Context) error) error {
+	if c.middleware.Add == nil {
+		return work(ctx)
+	}
+	stored := errNoNext
+	err := around(ctx, c.middleware.Add, job, func(ctx context.Context) error {
+		stored = errExited // the work may panic
+		stored = work(ctx)
+		return stored
+	})
+	return cmp.Or(err, stored)
 }
 
 // withServer tells middleware the client's first address, for its spans.

@@ -32,7 +32,7 @@ func (q *Queue[T]) AddInTransaction(ctx context.Context, tx any, data T, options
 	if !recurs {
 		o.ID = id
 	}
-	exec, err := executorOf(tx)
+	exec, err := executorOf(tx, "AddInTransaction")
 	if err := cmp.Or(q.err, err, orZero(options).checkOwnID()); err != nil {
 		return "", err
 	}
@@ -40,31 +40,25 @@ func (q *Queue[T]) AddInTransaction(ctx context.Context, tx any, data T, options
 	if err != nil {
 		return "", err
 	}
-	job, stored := &Adding{Queue: q.name, Data: data, Options: o, Fields: map[string]string{}}, errNoNext
-	insert := func(ctx context.Context) error {
-		var fields map[string]string
-		if fields, stored = q.client.furtherFields(ctx, job.Fields, recurs); stored != nil {
-			return stored
+	job := &Adding{Queue: q.name, Data: data, Options: o, Fields: map[string]string{}}
+	err = q.client.throughAdd(ctx, job, func(ctx context.Context) error {
+		fields, err := q.client.furtherFields(ctx, job.Fields, recurs)
+		if err != nil {
+			return err
 		}
-		stored = errExited // the driver may panic
-		if stored = row.insert(ctx, exec, fields); stored == nil {
+		if err = row.insert(ctx, exec, fields); err == nil {
 			job.EntryID = id
 		}
-		return stored
-	}
-	if q.wrapsAdds() {
-		err = around(ctx, q.client.middleware.Add, job, insert)
-	} else {
-		err = insert(ctx)
-	}
-	if err := cmp.Or(err, stored); err != nil {
+		return err
+	})
+	if err != nil {
 		return "", err
 	}
 	return id, nil
 }
 
 // executorOf asks for a method Commit, because a pool or a connection would store the job outside of the transaction.
-func executorOf(tx any) (execute, error) {
+func executorOf(tx any, caller string) (execute, error) {
 	if value := reflect.ValueOf(tx); value.Kind() == reflect.Pointer && value.IsNil() {
 		return nil, invalid("the transaction is nil")
 	}
@@ -93,7 +87,7 @@ func executorOf(tx any) (execute, error) {
 			return as[error](out[1].Interface())
 		}, nil
 	}
-	return nil, invalid("AddInTransaction needs a transaction, either a *sql.Tx or a pgx.Tx, and has got %T", tx)
+	return nil, invalid("%s needs a transaction, either a *sql.Tx or a pgx.Tx, and has got %T", caller, tx)
 }
 
 // outboxRow is a checked job that lacks only its further fields.
@@ -108,21 +102,14 @@ func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
 	if err := cmp.Or(err, o.checkFields(), checkTenant(o.Tenant)); err != nil {
 		return nil, err
 	}
-	table := cmp.Or(q.options.OutboxTable, "slotcast_outbox")
+	table, err := q.outboxTable(id, o.Order)
 	switch {
-	case !tablePattern.MatchString(table):
-		return nil, invalid("OutboxTable must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME")
-	case q.options.Partitions > partitionsMax:
-		return nil, invalid("a queue has at most %d Partitions", partitionsMax)
+	case err != nil:
+		return nil, err
 	case o.Unique != "" && o.Unique != Unfinished:
 		return nil, invalid("Unique is %.40q, and can only be %q", o.Unique, Unfinished)
 	case o.At.UTC().Year() >= 10000:
 		return nil, invalid("At must be before the year 10000")
-	}
-	for what, text := range map[string]string{"the name of the queue": q.name, "ID": id, "Order": o.Order} {
-		if strings.Contains(text, "\x00") || !utf8.ValidString(text) {
-			return nil, invalid("%s has a NUL or is not UTF-8, so PostgreSQL cannot store it", what)
-		}
 	}
 	options, runAt := o.outboxOptions(), ""
 	switch every := o.Every; {
@@ -153,6 +140,23 @@ func (q *Queue[T]) rowOf(id string, data T, o AddOptions) (*outboxRow, error) {
 	}
 	payload, err := q.payloadOf(data)
 	return &outboxRow{table, []string{q.name, string(payload), id, o.Order, runAt}, options}, err
+}
+
+// outboxTable checks what all kinds of rows have.
+func (q *Queue[T]) outboxTable(id, order string) (string, error) {
+	table := cmp.Or(q.options.OutboxTable, "slotcast_outbox")
+	switch {
+	case !tablePattern.MatchString(table):
+		return "", invalid("OutboxTable must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME")
+	case q.options.Partitions > partitionsMax:
+		return "", invalid("a queue has at most %d Partitions", partitionsMax)
+	}
+	for what, text := range map[string]string{"the name of the queue": q.name, "ID": id, "Order": order} {
+		if strings.Contains(text, "\x00") || !utf8.ValidString(text) {
+			return "", invalid("%s has a NUL or is not UTF-8, so PostgreSQL cannot store it", what)
+		}
+	}
+	return table, nil
 }
 
 // insert sends each value as text, which all drivers pass on unchanged, even without a prepared statement.

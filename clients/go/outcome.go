@@ -40,8 +40,8 @@ type retryLater time.Duration
 
 func (e retryLater) Error() string { return fmt.Sprint("slotcast: retry in ", time.Duration(e)) }
 
-// IsRetryLater tells whether the error of a handler comes from [RetryLater], and so is no failure. A join does if all its
-// errors do, and then means the longest delay.
+// IsRetryLater tells whether the error of a handler comes from [RetryLater] or is [ErrParked], and so is no failure. A
+// join does if all its errors do, and then means the longest delay.
 func IsRetryLater(err error) bool { return meaningOf(err).isLater }
 
 // meaning is what an error asks of the worker. It is zero for an ordinary failure.
@@ -58,6 +58,8 @@ func markOf(err error) (_ meaning) {
 	switch kind := reflect.TypeOf(err).String(); {
 	case kind == "slotcast.unrecoverable" || hasAs && wrappedBy(err) == nil && custom.As(new(unrecoverable)):
 		return meaning{isFinal: true}
+	case kind == "slotcast.parked":
+		return meaning{isLater: true}
 	case kind == "slotcast.retryLater":
 		return meaning{isLater: true, delay: time.Duration(reflect.ValueOf(err).Int())}
 	case hasAs && wrappedBy(err) == nil && custom.As(&later):

@@ -15,6 +15,7 @@ type testJob interface {
 func init() {
 	testjob.Prepare = func(job any) error { return job.(testJob).prepare() }
 	testjob.RecorderOf = func(job any) *testjob.Recorder { return job.(testJob).progressRecorder() }
+	testjob.Marshal, testjob.SignalValue = marshal, signalValue
 }
 
 func (j *Job[T]) prepare() error {

@@ -177,7 +177,7 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 	}
 	return &pb.WorkOpen{
 		Group: o.Group, Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire(),
-		ReportsStarts: true, TakesSeries: true, TakesFullSeries: true,
+		ReportsStarts: true, TakesSeries: true, TakesFullSeries: true, TakesCells: true,
 	}, nil
 }
 

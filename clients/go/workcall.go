@@ -96,7 +96,7 @@ func (w *worker) reopen() *pb.WorkOpen {
 	defer w.mu.Unlock()
 	open := proto.CloneOf(w.open)
 	open.Relocates = w.slot != everySlot
-	w.starts, w.ended = nil, nil
+	w.starts, w.ended, w.asking, w.hasAnswered = nil, nil, nil, false
 	for _, a := range w.held.all() {
 		token := w.held.tokenOf(a)
 		open.Held = append(open.Held, token)
@@ -108,6 +108,9 @@ func (w *worker) reopen() *pb.WorkOpen {
 		}
 		if a.outcome != nil {
 			w.ended = append(w.ended, a)
+		}
+		if j := a.usedJournal(); j != nil {
+			w.asking = append(w.asking, j.unanswered()...)
 		}
 	}
 	return open
@@ -132,6 +135,7 @@ func (w *worker) take(frame *pb.JobServiceWorkResponse, arrived []*attempt) (can
 			cancelled = append(cancelled, a)
 		}
 	}
+	w.takeCells(frame)
 	w.held.add(arrived)
 	w.running += len(arrived)
 	if frame.Ping != nil {
@@ -149,6 +153,9 @@ func (w *worker) send(ctx context.Context, call stream, open *pb.WorkOpen) {
 		frame.Open, frame.Drain = open, w.taking.Err() != nil
 		if proto.Size(frame) > 0 {
 			call.send(frame)
+		}
+		if cells := w.nextCells(); cells != nil {
+			call.send(&pb.JobServiceWorkRequest{Cells: cells})
 		}
 		select {
 		case <-w.wakeSend:

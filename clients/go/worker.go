@@ -46,6 +46,9 @@ type worker struct {
 	ended    []*attempt
 	progress map[string][]byte
 	pinged   bool
+	asking   []*cellRequest
+	// The first frame of the present call tells whether its node serves cells.
+	hasAnswered, servesCells bool
 }
 
 func (w *worker) run(ctx context.Context) (err error) {

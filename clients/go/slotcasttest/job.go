@@ -19,10 +19,19 @@ type JobOptions struct {
 	Queue    string // "test" by default
 	Delivery int    // 1 by default
 	Tenant   string // none by default
+
+	// Steps has the results of the steps that count as recorded, by their names. Other steps run at once.
+	Steps map[string]any
+	// Signals has the values of the signals that the job has got. A wait for another one times out at once, or returns
+	// [slotcast.ErrParked] if it has no timeout.
+	Signals map[string]any
+	// Children has a result for each child of a call, or an error for one that is dead. Other calls return ErrParked.
+	Children map[string][]any
 }
 
 // NewJob makes a job to call a handler with, and needs no cluster. The data passes through JSON, so the handler sees
-// what a worker would give it. To cancel the job, cancel the context of that call. The options may be nil.
+// what a worker would give it. Its sleeps end at once. To cancel the job, cancel the context of that call. The options
+// may be nil.
 func NewJob[T any](t testing.TB, data T, options *JobOptions) slotcast.Job[T] {
 	t.Helper()
 	o := cmp.Or(options, &JobOptions{})
@@ -35,6 +44,9 @@ func NewJob[T any](t testing.TB, data T, options *JobOptions) slotcast.Job[T] {
 		Queue: cmp.Or(o.Queue, "test"), Delivery: cmp.Or(o.Delivery, 1), Tenant: o.Tenant,
 	}
 	if err := testjob.Prepare(&job); err != nil {
+		t.Fatalf("slotcasttest.NewJob: %v", err)
+	}
+	if err := o.fill(&testjob.RecorderOf(&job).Journal); err != nil {
 		t.Fatalf("slotcasttest.NewJob: %v", err)
 	}
 	return job

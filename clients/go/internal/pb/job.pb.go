@@ -32,7 +32,7 @@ type JobState int32
 const (
 	// No state. A job whose state is unknown is not returned at all.
 	JobState_JOB_STATE_UNSPECIFIED JobState = 0
-	// It waits for a time: its delay, or the backoff after a failure.
+	// It waits for a time: its delay, or the backoff after a failure. Or it is parked, and has `waits_for`.
 	JobState_JOB_STATE_DELAYED JobState = 1
 	// It waits for a worker, or for an earlier job of its order.
 	JobState_JOB_STATE_WAITING JobState = 2
@@ -135,7 +135,13 @@ type Job struct {
 	// The group whose view this is.
 	Group string `protobuf:"bytes,19,opt,name=group,proto3" json:"group,omitempty"`
 	// The tenant that it was added with, if any.
-	Tenant        string `protobuf:"bytes,20,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	Tenant string `protobuf:"bytes,20,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// The name of a cell that a parked job waits for.
+	WaitsFor string `protobuf:"bytes,21,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
+	// The cells of its journal, oldest first. Only Get returns them, and a job that is done has none.
+	Cells []*JobCell `protobuf:"bytes,22,rep,name=cells,proto3" json:"cells,omitempty"`
+	// Set for a child, as long as its entry exists.
+	Parent        *JobParent `protobuf:"bytes,23,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -310,6 +316,282 @@ func (x *Job) GetTenant() string {
 	return ""
 }
 
+func (x *Job) GetWaitsFor() string {
+	if x != nil {
+		return x.WaitsFor
+	}
+	return ""
+}
+
+func (x *Job) GetCells() []*JobCell {
+	if x != nil {
+		return x.Cells
+	}
+	return nil
+}
+
+func (x *Job) GetParent() *JobParent {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
+}
+
+// A step, a sleep, a signal or a set of children.
+type JobCell struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// `step`, `sleep`, `signal` or `children`.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// `waiting` or `done`. A signal may also have `timeout`, and children may have `failed`.
+	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// The step's result or the signal's value as JSON. Unset if it has none, or more than 1 KiB.
+	Value []byte `protobuf:"bytes,4,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// The size of that value.
+	ValueBytes uint32 `protobuf:"varint,5,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"`
+	// When the cell was made.
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	// When the sleep ends, or the wait times out.
+	DueTime *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=due_time,json=dueTime,proto3" json:"due_time,omitempty"`
+	// When it was complete.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// Only for children.
+	Children      *ChildrenProgress `protobuf:"bytes,9,opt,name=children,proto3" json:"children,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobCell) Reset() {
+	*x = JobCell{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobCell) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobCell) ProtoMessage() {}
+
+func (x *JobCell) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobCell.ProtoReflect.Descriptor instead.
+func (*JobCell) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *JobCell) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobCell) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *JobCell) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *JobCell) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *JobCell) GetValueBytes() uint32 {
+	if x != nil {
+		return x.ValueBytes
+	}
+	return 0
+}
+
+func (x *JobCell) GetStartTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartTime
+	}
+	return nil
+}
+
+func (x *JobCell) GetDueTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.DueTime
+	}
+	return nil
+}
+
+func (x *JobCell) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *JobCell) GetChildren() *ChildrenProgress {
+	if x != nil {
+		return x.Children
+	}
+	return nil
+}
+
+// How far the children of one call have come.
+type ChildrenProgress struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Their queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The `id` of each child is this and its index. They have their parent's tenant.
+	IdPrefix string `protobuf:"bytes,2,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"`
+	// How many there are.
+	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// How many are done.
+	Done uint32 `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`
+	// How many have ended in another way.
+	Failed        uint32 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChildrenProgress) Reset() {
+	*x = ChildrenProgress{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChildrenProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChildrenProgress) ProtoMessage() {}
+
+func (x *ChildrenProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChildrenProgress.ProtoReflect.Descriptor instead.
+func (*ChildrenProgress) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ChildrenProgress) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ChildrenProgress) GetIdPrefix() string {
+	if x != nil {
+		return x.IdPrefix
+	}
+	return ""
+}
+
+func (x *ChildrenProgress) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *ChildrenProgress) GetDone() uint32 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *ChildrenProgress) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+// The job that has added a child. It has the child's tenant.
+type JobParent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Its `id`, or else its entry.
+	Id            string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobParent) Reset() {
+	*x = JobParent{}
+	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobParent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobParent) ProtoMessage() {}
+
+func (x *JobParent) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobParent.ProtoReflect.Descriptor instead.
+func (*JobParent) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *JobParent) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobParent) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
 // An error of a handler. The broker keeps about 4 KiB of it.
 type JobFailure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -329,7 +611,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	mi := &file_slotcast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -341,7 +623,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[1]
+	mi := &file_slotcast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -354,7 +636,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{1}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *JobFailure) GetType() string {
@@ -407,7 +689,7 @@ type JobFailureCause struct {
 
 func (x *JobFailureCause) Reset() {
 	*x = JobFailureCause{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	mi := &file_slotcast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -419,7 +701,7 @@ func (x *JobFailureCause) String() string {
 func (*JobFailureCause) ProtoMessage() {}
 
 func (x *JobFailureCause) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[2]
+	mi := &file_slotcast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -432,7 +714,7 @@ func (x *JobFailureCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailureCause.ProtoReflect.Descriptor instead.
 func (*JobFailureCause) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *JobFailureCause) GetType() string {
@@ -473,7 +755,7 @@ type JobAttempt struct {
 
 func (x *JobAttempt) Reset() {
 	*x = JobAttempt{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	mi := &file_slotcast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -485,7 +767,7 @@ func (x *JobAttempt) String() string {
 func (*JobAttempt) ProtoMessage() {}
 
 func (x *JobAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[3]
+	mi := &file_slotcast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -498,7 +780,7 @@ func (x *JobAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAttempt.ProtoReflect.Descriptor instead.
 func (*JobAttempt) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JobAttempt) GetWorker() string {
@@ -548,7 +830,7 @@ type JobSelector struct {
 
 func (x *JobSelector) Reset() {
 	*x = JobSelector{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[4]
+	mi := &file_slotcast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +842,7 @@ func (x *JobSelector) String() string {
 func (*JobSelector) ProtoMessage() {}
 
 func (x *JobSelector) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[4]
+	mi := &file_slotcast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +855,7 @@ func (x *JobSelector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSelector.ProtoReflect.Descriptor instead.
 func (*JobSelector) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobSelector) GetBy() isJobSelector_By {
@@ -658,7 +940,7 @@ type JobFilter struct {
 
 func (x *JobFilter) Reset() {
 	*x = JobFilter{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[5]
+	mi := &file_slotcast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -670,7 +952,7 @@ func (x *JobFilter) String() string {
 func (*JobFilter) ProtoMessage() {}
 
 func (x *JobFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[5]
+	mi := &file_slotcast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -683,7 +965,7 @@ func (x *JobFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFilter.ProtoReflect.Descriptor instead.
 func (*JobFilter) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JobFilter) GetTenant() string {
@@ -747,7 +1029,7 @@ type NewJob struct {
 
 func (x *NewJob) Reset() {
 	*x = NewJob{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[6]
+	mi := &file_slotcast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -759,7 +1041,7 @@ func (x *NewJob) String() string {
 func (*NewJob) ProtoMessage() {}
 
 func (x *NewJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[6]
+	mi := &file_slotcast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -772,7 +1054,7 @@ func (x *NewJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewJob.ProtoReflect.Descriptor instead.
 func (*NewJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *NewJob) GetData() []byte {
@@ -939,7 +1221,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[7]
+	mi := &file_slotcast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -951,7 +1233,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[7]
+	mi := &file_slotcast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -964,7 +1246,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *QueueSettings) GetLease() *durationpb.Duration {
@@ -1065,7 +1347,7 @@ type TenantSettings struct {
 
 func (x *TenantSettings) Reset() {
 	*x = TenantSettings{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	mi := &file_slotcast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1077,7 +1359,7 @@ func (x *TenantSettings) String() string {
 func (*TenantSettings) ProtoMessage() {}
 
 func (x *TenantSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[8]
+	mi := &file_slotcast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1090,7 +1372,7 @@ func (x *TenantSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantSettings.ProtoReflect.Descriptor instead.
 func (*TenantSettings) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TenantSettings) GetConcurrency() uint32 {
@@ -1156,7 +1438,7 @@ type TenantStatus struct {
 
 func (x *TenantStatus) Reset() {
 	*x = TenantStatus{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[9]
+	mi := &file_slotcast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1450,7 @@ func (x *TenantStatus) String() string {
 func (*TenantStatus) ProtoMessage() {}
 
 func (x *TenantStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[9]
+	mi := &file_slotcast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1463,7 @@ func (x *TenantStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantStatus.ProtoReflect.Descriptor instead.
 func (*TenantStatus) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TenantStatus) GetName() string {
@@ -1247,7 +1529,7 @@ type JobCounts struct {
 
 func (x *JobCounts) Reset() {
 	*x = JobCounts{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[10]
+	mi := &file_slotcast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1541,7 @@ func (x *JobCounts) String() string {
 func (*JobCounts) ProtoMessage() {}
 
 func (x *JobCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[10]
+	mi := &file_slotcast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1554,7 @@ func (x *JobCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobCounts.ProtoReflect.Descriptor instead.
 func (*JobCounts) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *JobCounts) GetDelayed() uint64 {
@@ -1334,7 +1616,7 @@ type JobIds struct {
 
 func (x *JobIds) Reset() {
 	*x = JobIds{}
-	mi := &file_slotcast_v1_job_proto_msgTypes[11]
+	mi := &file_slotcast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1628,7 @@ func (x *JobIds) String() string {
 func (*JobIds) ProtoMessage() {}
 
 func (x *JobIds) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_proto_msgTypes[11]
+	mi := &file_slotcast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1641,7 @@ func (x *JobIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobIds.ProtoReflect.Descriptor instead.
 func (*JobIds) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_slotcast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobIds) GetCount() uint64 {
@@ -1394,7 +1676,7 @@ var File_slotcast_v1_job_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xb8\x05\n" +
+	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xb1\x06\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05entry\x18\x02 \x01(\tR\x05entry\x12+\n" +
@@ -1419,8 +1701,33 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\afailure\x18\x11 \x01(\v2\x17.slotcast.v1.JobFailureR\afailure\x123\n" +
 	"\battempts\x18\x12 \x03(\v2\x17.slotcast.v1.JobAttemptR\battempts\x12\x14\n" +
 	"\x05group\x18\x13 \x01(\tR\x05group\x12\x16\n" +
-	"\x06tenant\x18\x14 \x01(\tR\x06tenantB\a\n" +
-	"\x05_data\"\xa4\x01\n" +
+	"\x06tenant\x18\x14 \x01(\tR\x06tenant\x12\x1b\n" +
+	"\twaits_for\x18\x15 \x01(\tR\bwaitsFor\x12*\n" +
+	"\x05cells\x18\x16 \x03(\v2\x14.slotcast.v1.JobCellR\x05cells\x12.\n" +
+	"\x06parent\x18\x17 \x01(\v2\x16.slotcast.v1.JobParentR\x06parentB\a\n" +
+	"\x05_data\"\xf1\x02\n" +
+	"\aJobCell\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x19\n" +
+	"\x05value\x18\x04 \x01(\fH\x00R\x05value\x88\x01\x01\x12\x1f\n" +
+	"\vvalue_bytes\x18\x05 \x01(\rR\n" +
+	"valueBytes\x129\n" +
+	"\n" +
+	"start_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x125\n" +
+	"\bdue_time\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\adueTime\x125\n" +
+	"\bend_time\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x129\n" +
+	"\bchildren\x18\t \x01(\v2\x1d.slotcast.v1.ChildrenProgressR\bchildrenB\b\n" +
+	"\x06_value\"\x87\x01\n" +
+	"\x10ChildrenProgress\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1b\n" +
+	"\tid_prefix\x18\x02 \x01(\tR\bidPrefix\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\x12\x12\n" +
+	"\x04done\x18\x04 \x01(\rR\x04done\x12\x16\n" +
+	"\x06failed\x18\x05 \x01(\rR\x06failed\"1\n" +
+	"\tJobParent\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\"\xa4\x01\n" +
 	"\n" +
 	"JobFailure\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
@@ -1539,59 +1846,68 @@ func file_slotcast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_slotcast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_slotcast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_slotcast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: slotcast.v1.JobState
 	(*Job)(nil),                   // 1: slotcast.v1.Job
-	(*JobFailure)(nil),            // 2: slotcast.v1.JobFailure
-	(*JobFailureCause)(nil),       // 3: slotcast.v1.JobFailureCause
-	(*JobAttempt)(nil),            // 4: slotcast.v1.JobAttempt
-	(*JobSelector)(nil),           // 5: slotcast.v1.JobSelector
-	(*JobFilter)(nil),             // 6: slotcast.v1.JobFilter
-	(*NewJob)(nil),                // 7: slotcast.v1.NewJob
-	(*QueueSettings)(nil),         // 8: slotcast.v1.QueueSettings
-	(*TenantSettings)(nil),        // 9: slotcast.v1.TenantSettings
-	(*TenantStatus)(nil),          // 10: slotcast.v1.TenantStatus
-	(*JobCounts)(nil),             // 11: slotcast.v1.JobCounts
-	(*JobIds)(nil),                // 12: slotcast.v1.JobIds
-	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
-	(*Recurrence)(nil),            // 15: slotcast.v1.Recurrence
-	(*Field)(nil),                 // 16: slotcast.v1.Field
-	(*Backoff)(nil),               // 17: slotcast.v1.Backoff
-	(*Rate)(nil),                  // 18: slotcast.v1.Rate
+	(*JobCell)(nil),               // 2: slotcast.v1.JobCell
+	(*ChildrenProgress)(nil),      // 3: slotcast.v1.ChildrenProgress
+	(*JobParent)(nil),             // 4: slotcast.v1.JobParent
+	(*JobFailure)(nil),            // 5: slotcast.v1.JobFailure
+	(*JobFailureCause)(nil),       // 6: slotcast.v1.JobFailureCause
+	(*JobAttempt)(nil),            // 7: slotcast.v1.JobAttempt
+	(*JobSelector)(nil),           // 8: slotcast.v1.JobSelector
+	(*JobFilter)(nil),             // 9: slotcast.v1.JobFilter
+	(*NewJob)(nil),                // 10: slotcast.v1.NewJob
+	(*QueueSettings)(nil),         // 11: slotcast.v1.QueueSettings
+	(*TenantSettings)(nil),        // 12: slotcast.v1.TenantSettings
+	(*TenantStatus)(nil),          // 13: slotcast.v1.TenantStatus
+	(*JobCounts)(nil),             // 14: slotcast.v1.JobCounts
+	(*JobIds)(nil),                // 15: slotcast.v1.JobIds
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
+	(*Recurrence)(nil),            // 18: slotcast.v1.Recurrence
+	(*Field)(nil),                 // 19: slotcast.v1.Field
+	(*Backoff)(nil),               // 20: slotcast.v1.Backoff
+	(*Rate)(nil),                  // 21: slotcast.v1.Rate
 }
 var file_slotcast_v1_job_proto_depIdxs = []int32{
 	0,  // 0: slotcast.v1.Job.state:type_name -> slotcast.v1.JobState
-	13, // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
-	13, // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
-	13, // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	13, // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
-	2,  // 5: slotcast.v1.Job.failure:type_name -> slotcast.v1.JobFailure
-	4,  // 6: slotcast.v1.Job.attempts:type_name -> slotcast.v1.JobAttempt
-	3,  // 7: slotcast.v1.JobFailure.causes:type_name -> slotcast.v1.JobFailureCause
-	13, // 8: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
-	13, // 9: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
-	14, // 10: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
-	13, // 11: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
-	15, // 12: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
-	14, // 13: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
-	16, // 14: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
-	14, // 15: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
-	17, // 16: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
-	18, // 17: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
-	14, // 18: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
-	14, // 19: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
-	9,  // 20: slotcast.v1.QueueSettings.tenants:type_name -> slotcast.v1.TenantSettings
-	18, // 21: slotcast.v1.TenantSettings.rate:type_name -> slotcast.v1.Rate
-	14, // 22: slotcast.v1.TenantSettings.paused_for:type_name -> google.protobuf.Duration
-	14, // 23: slotcast.v1.TenantStatus.oldest_wait:type_name -> google.protobuf.Duration
-	9,  // 24: slotcast.v1.TenantStatus.settings:type_name -> slotcast.v1.TenantSettings
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	16, // 1: slotcast.v1.Job.add_time:type_name -> google.protobuf.Timestamp
+	16, // 2: slotcast.v1.Job.due_time:type_name -> google.protobuf.Timestamp
+	16, // 3: slotcast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	16, // 4: slotcast.v1.Job.end_time:type_name -> google.protobuf.Timestamp
+	5,  // 5: slotcast.v1.Job.failure:type_name -> slotcast.v1.JobFailure
+	7,  // 6: slotcast.v1.Job.attempts:type_name -> slotcast.v1.JobAttempt
+	2,  // 7: slotcast.v1.Job.cells:type_name -> slotcast.v1.JobCell
+	4,  // 8: slotcast.v1.Job.parent:type_name -> slotcast.v1.JobParent
+	16, // 9: slotcast.v1.JobCell.start_time:type_name -> google.protobuf.Timestamp
+	16, // 10: slotcast.v1.JobCell.due_time:type_name -> google.protobuf.Timestamp
+	16, // 11: slotcast.v1.JobCell.end_time:type_name -> google.protobuf.Timestamp
+	3,  // 12: slotcast.v1.JobCell.children:type_name -> slotcast.v1.ChildrenProgress
+	6,  // 13: slotcast.v1.JobFailure.causes:type_name -> slotcast.v1.JobFailureCause
+	16, // 14: slotcast.v1.JobAttempt.start_time:type_name -> google.protobuf.Timestamp
+	16, // 15: slotcast.v1.JobAttempt.end_time:type_name -> google.protobuf.Timestamp
+	17, // 16: slotcast.v1.NewJob.delay:type_name -> google.protobuf.Duration
+	16, // 17: slotcast.v1.NewJob.at:type_name -> google.protobuf.Timestamp
+	18, // 18: slotcast.v1.NewJob.every:type_name -> slotcast.v1.Recurrence
+	17, // 19: slotcast.v1.NewJob.timeout:type_name -> google.protobuf.Duration
+	19, // 20: slotcast.v1.NewJob.fields:type_name -> slotcast.v1.Field
+	17, // 21: slotcast.v1.QueueSettings.lease:type_name -> google.protobuf.Duration
+	20, // 22: slotcast.v1.QueueSettings.backoff:type_name -> slotcast.v1.Backoff
+	21, // 23: slotcast.v1.QueueSettings.rate:type_name -> slotcast.v1.Rate
+	17, // 24: slotcast.v1.QueueSettings.timeout:type_name -> google.protobuf.Duration
+	17, // 25: slotcast.v1.QueueSettings.retention:type_name -> google.protobuf.Duration
+	12, // 26: slotcast.v1.QueueSettings.tenants:type_name -> slotcast.v1.TenantSettings
+	21, // 27: slotcast.v1.TenantSettings.rate:type_name -> slotcast.v1.Rate
+	17, // 28: slotcast.v1.TenantSettings.paused_for:type_name -> google.protobuf.Duration
+	17, // 29: slotcast.v1.TenantStatus.oldest_wait:type_name -> google.protobuf.Duration
+	12, // 30: slotcast.v1.TenantStatus.settings:type_name -> slotcast.v1.TenantSettings
+	31, // [31:31] is the sub-list for method output_type
+	31, // [31:31] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_proto_init() }
@@ -1602,19 +1918,20 @@ func file_slotcast_v1_job_proto_init() {
 	file_slotcast_v1_delivery_proto_init()
 	file_slotcast_v1_stream_proto_init()
 	file_slotcast_v1_job_proto_msgTypes[0].OneofWrappers = []any{}
-	file_slotcast_v1_job_proto_msgTypes[4].OneofWrappers = []any{
+	file_slotcast_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[7].OneofWrappers = []any{
 		(*JobSelector_Id)(nil),
 		(*JobSelector_Entry)(nil),
 		(*JobSelector_Schedule)(nil),
 	}
-	file_slotcast_v1_job_proto_msgTypes[5].OneofWrappers = []any{}
-	file_slotcast_v1_job_proto_msgTypes[6].OneofWrappers = []any{
+	file_slotcast_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[9].OneofWrappers = []any{
 		(*NewJob_Delay)(nil),
 		(*NewJob_At)(nil),
 		(*NewJob_Every)(nil),
 	}
-	file_slotcast_v1_job_proto_msgTypes[7].OneofWrappers = []any{}
-	file_slotcast_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
+	file_slotcast_v1_job_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: new(protoregistry.Types),
@@ -1623,7 +1940,7 @@ func file_slotcast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_proto_rawDesc), len(file_slotcast_v1_job_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   12,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

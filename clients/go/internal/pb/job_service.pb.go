@@ -976,6 +976,125 @@ func (x *JobServiceRemoveResponse) GetRemoved() bool {
 	return false
 }
 
+// Request message for JobService.Signal.
+type JobServiceSignalRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The queue's name.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// An `id` or an entry; required.
+	Job *JobSelector `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	// The signal's name, of 1 to 256 bytes.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// JSON of at most 1 MiB, or nothing.
+	Value         []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceSignalRequest) Reset() {
+	*x = JobServiceSignalRequest{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceSignalRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceSignalRequest) ProtoMessage() {}
+
+func (x *JobServiceSignalRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceSignalRequest.ProtoReflect.Descriptor instead.
+func (*JobServiceSignalRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *JobServiceSignalRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *JobServiceSignalRequest) GetJob() *JobSelector {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *JobServiceSignalRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobServiceSignalRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+// Response message for JobService.Signal.
+type JobServiceSignalResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `accepted`: the job has this value. `duplicate`: it keeps another one that came first. `late`: its wait has timed out.
+	Outcome       string `protobuf:"bytes,1,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobServiceSignalResponse) Reset() {
+	*x = JobServiceSignalResponse{}
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobServiceSignalResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobServiceSignalResponse) ProtoMessage() {}
+
+func (x *JobServiceSignalResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobServiceSignalResponse.ProtoReflect.Descriptor instead.
+func (*JobServiceSignalResponse) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *JobServiceSignalResponse) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
 // Request message for JobService.Configure.
 type JobServiceConfigureRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -992,7 +1111,7 @@ type JobServiceConfigureRequest struct {
 
 func (x *JobServiceConfigureRequest) Reset() {
 	*x = JobServiceConfigureRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1004,7 +1123,7 @@ func (x *JobServiceConfigureRequest) String() string {
 func (*JobServiceConfigureRequest) ProtoMessage() {}
 
 func (x *JobServiceConfigureRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[14]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1017,7 +1136,7 @@ func (x *JobServiceConfigureRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceConfigureRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceConfigureRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{14}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JobServiceConfigureRequest) GetQueue() string {
@@ -1050,7 +1169,7 @@ type JobServiceConfigureResponse struct {
 
 func (x *JobServiceConfigureResponse) Reset() {
 	*x = JobServiceConfigureResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1062,7 +1181,7 @@ func (x *JobServiceConfigureResponse) String() string {
 func (*JobServiceConfigureResponse) ProtoMessage() {}
 
 func (x *JobServiceConfigureResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[15]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1075,7 +1194,7 @@ func (x *JobServiceConfigureResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceConfigureResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceConfigureResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{15}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
 }
 
 // Request message for JobService.ConfigureTenant.
@@ -1095,7 +1214,7 @@ type JobServiceConfigureTenantRequest struct {
 
 func (x *JobServiceConfigureTenantRequest) Reset() {
 	*x = JobServiceConfigureTenantRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1107,7 +1226,7 @@ func (x *JobServiceConfigureTenantRequest) String() string {
 func (*JobServiceConfigureTenantRequest) ProtoMessage() {}
 
 func (x *JobServiceConfigureTenantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[16]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1120,7 +1239,7 @@ func (x *JobServiceConfigureTenantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceConfigureTenantRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceConfigureTenantRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{16}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JobServiceConfigureTenantRequest) GetQueue() string {
@@ -1160,7 +1279,7 @@ type JobServiceConfigureTenantResponse struct {
 
 func (x *JobServiceConfigureTenantResponse) Reset() {
 	*x = JobServiceConfigureTenantResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1172,7 +1291,7 @@ func (x *JobServiceConfigureTenantResponse) String() string {
 func (*JobServiceConfigureTenantResponse) ProtoMessage() {}
 
 func (x *JobServiceConfigureTenantResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[17]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1185,7 +1304,7 @@ func (x *JobServiceConfigureTenantResponse) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use JobServiceConfigureTenantResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceConfigureTenantResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{17}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
 }
 
 // Request message for JobService.ListTenants.
@@ -1205,7 +1324,7 @@ type JobServiceListTenantsRequest struct {
 
 func (x *JobServiceListTenantsRequest) Reset() {
 	*x = JobServiceListTenantsRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1217,7 +1336,7 @@ func (x *JobServiceListTenantsRequest) String() string {
 func (*JobServiceListTenantsRequest) ProtoMessage() {}
 
 func (x *JobServiceListTenantsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[18]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1230,7 +1349,7 @@ func (x *JobServiceListTenantsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceListTenantsRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceListTenantsRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{18}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JobServiceListTenantsRequest) GetQueue() string {
@@ -1277,7 +1396,7 @@ type JobServiceListTenantsResponse struct {
 
 func (x *JobServiceListTenantsResponse) Reset() {
 	*x = JobServiceListTenantsResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1408,7 @@ func (x *JobServiceListTenantsResponse) String() string {
 func (*JobServiceListTenantsResponse) ProtoMessage() {}
 
 func (x *JobServiceListTenantsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[19]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1421,7 @@ func (x *JobServiceListTenantsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceListTenantsResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceListTenantsResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{19}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobServiceListTenantsResponse) GetTenants() []*TenantStatus {
@@ -1345,7 +1464,7 @@ type JobServiceRetryMatchingRequest struct {
 
 func (x *JobServiceRetryMatchingRequest) Reset() {
 	*x = JobServiceRetryMatchingRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1476,7 @@ func (x *JobServiceRetryMatchingRequest) String() string {
 func (*JobServiceRetryMatchingRequest) ProtoMessage() {}
 
 func (x *JobServiceRetryMatchingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[20]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1489,7 @@ func (x *JobServiceRetryMatchingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRetryMatchingRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRetryMatchingRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{20}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JobServiceRetryMatchingRequest) GetQueue() string {
@@ -1421,7 +1540,7 @@ type JobServiceRetryMatchingResponse struct {
 
 func (x *JobServiceRetryMatchingResponse) Reset() {
 	*x = JobServiceRetryMatchingResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1433,7 +1552,7 @@ func (x *JobServiceRetryMatchingResponse) String() string {
 func (*JobServiceRetryMatchingResponse) ProtoMessage() {}
 
 func (x *JobServiceRetryMatchingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[21]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1446,7 +1565,7 @@ func (x *JobServiceRetryMatchingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRetryMatchingResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRetryMatchingResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{21}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JobServiceRetryMatchingResponse) GetCount() uint32 {
@@ -1482,7 +1601,7 @@ type JobServiceRemoveMatchingRequest struct {
 
 func (x *JobServiceRemoveMatchingRequest) Reset() {
 	*x = JobServiceRemoveMatchingRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1494,7 +1613,7 @@ func (x *JobServiceRemoveMatchingRequest) String() string {
 func (*JobServiceRemoveMatchingRequest) ProtoMessage() {}
 
 func (x *JobServiceRemoveMatchingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[22]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1507,7 +1626,7 @@ func (x *JobServiceRemoveMatchingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRemoveMatchingRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRemoveMatchingRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{22}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *JobServiceRemoveMatchingRequest) GetQueue() string {
@@ -1558,7 +1677,7 @@ type JobServiceRemoveMatchingResponse struct {
 
 func (x *JobServiceRemoveMatchingResponse) Reset() {
 	*x = JobServiceRemoveMatchingResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1689,7 @@ func (x *JobServiceRemoveMatchingResponse) String() string {
 func (*JobServiceRemoveMatchingResponse) ProtoMessage() {}
 
 func (x *JobServiceRemoveMatchingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[23]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1702,7 @@ func (x *JobServiceRemoveMatchingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRemoveMatchingResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRemoveMatchingResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{23}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JobServiceRemoveMatchingResponse) GetCount() uint32 {
@@ -1613,7 +1732,7 @@ type JobServiceDescribeRequest struct {
 
 func (x *JobServiceDescribeRequest) Reset() {
 	*x = JobServiceDescribeRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1744,7 @@ func (x *JobServiceDescribeRequest) String() string {
 func (*JobServiceDescribeRequest) ProtoMessage() {}
 
 func (x *JobServiceDescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[24]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1757,7 @@ func (x *JobServiceDescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDescribeRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDescribeRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{24}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JobServiceDescribeRequest) GetQueue() string {
@@ -1674,7 +1793,7 @@ type JobServiceDescribeResponse struct {
 
 func (x *JobServiceDescribeResponse) Reset() {
 	*x = JobServiceDescribeResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1805,7 @@ func (x *JobServiceDescribeResponse) String() string {
 func (*JobServiceDescribeResponse) ProtoMessage() {}
 
 func (x *JobServiceDescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[25]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1818,7 @@ func (x *JobServiceDescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDescribeResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDescribeResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{25}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *JobServiceDescribeResponse) GetSettings() *QueueSettings {
@@ -1752,7 +1871,7 @@ type QueuePartition struct {
 
 func (x *QueuePartition) Reset() {
 	*x = QueuePartition{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1764,7 +1883,7 @@ func (x *QueuePartition) String() string {
 func (*QueuePartition) ProtoMessage() {}
 
 func (x *QueuePartition) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[26]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1777,7 +1896,7 @@ func (x *QueuePartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuePartition.ProtoReflect.Descriptor instead.
 func (*QueuePartition) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{26}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *QueuePartition) GetKey() string {
@@ -1817,7 +1936,7 @@ type JobServiceLocateRequest struct {
 
 func (x *JobServiceLocateRequest) Reset() {
 	*x = JobServiceLocateRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1948,7 @@ func (x *JobServiceLocateRequest) String() string {
 func (*JobServiceLocateRequest) ProtoMessage() {}
 
 func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[27]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1961,7 @@ func (x *JobServiceLocateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceLocateRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceLocateRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{27}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JobServiceLocateRequest) GetQueue() string {
@@ -1877,7 +1996,7 @@ type JobServiceLocateResponse struct {
 
 func (x *JobServiceLocateResponse) Reset() {
 	*x = JobServiceLocateResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +2008,7 @@ func (x *JobServiceLocateResponse) String() string {
 func (*JobServiceLocateResponse) ProtoMessage() {}
 
 func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[28]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +2021,7 @@ func (x *JobServiceLocateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceLocateResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceLocateResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{28}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *JobServiceLocateResponse) GetKeys() []string {
@@ -1930,7 +2049,7 @@ type JobServiceRedriveRequest struct {
 
 func (x *JobServiceRedriveRequest) Reset() {
 	*x = JobServiceRedriveRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[29]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1942,7 +2061,7 @@ func (x *JobServiceRedriveRequest) String() string {
 func (*JobServiceRedriveRequest) ProtoMessage() {}
 
 func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[29]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1955,7 +2074,7 @@ func (x *JobServiceRedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRedriveRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceRedriveRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{29}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *JobServiceRedriveRequest) GetQueue() string {
@@ -1999,7 +2118,7 @@ type JobServiceRedriveResponse struct {
 
 func (x *JobServiceRedriveResponse) Reset() {
 	*x = JobServiceRedriveResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[30]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2130,7 @@ func (x *JobServiceRedriveResponse) String() string {
 func (*JobServiceRedriveResponse) ProtoMessage() {}
 
 func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[30]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2143,7 @@ func (x *JobServiceRedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceRedriveResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceRedriveResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{30}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *JobServiceRedriveResponse) GetCount() uint32 {
@@ -2056,7 +2175,7 @@ type JobServiceSeekRequest struct {
 
 func (x *JobServiceSeekRequest) Reset() {
 	*x = JobServiceSeekRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[31]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2068,7 +2187,7 @@ func (x *JobServiceSeekRequest) String() string {
 func (*JobServiceSeekRequest) ProtoMessage() {}
 
 func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[31]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2081,7 +2200,7 @@ func (x *JobServiceSeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceSeekRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceSeekRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{31}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JobServiceSeekRequest) GetQueue() string {
@@ -2114,7 +2233,7 @@ type JobServiceSeekResponse struct {
 
 func (x *JobServiceSeekResponse) Reset() {
 	*x = JobServiceSeekResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[32]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2245,7 @@ func (x *JobServiceSeekResponse) String() string {
 func (*JobServiceSeekResponse) ProtoMessage() {}
 
 func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[32]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2258,7 @@ func (x *JobServiceSeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceSeekResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceSeekResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{32}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{34}
 }
 
 // Request message for JobService.Shorten.
@@ -2155,7 +2274,7 @@ type JobServiceShortenRequest struct {
 
 func (x *JobServiceShortenRequest) Reset() {
 	*x = JobServiceShortenRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[33]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2167,7 +2286,7 @@ func (x *JobServiceShortenRequest) String() string {
 func (*JobServiceShortenRequest) ProtoMessage() {}
 
 func (x *JobServiceShortenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[33]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2299,7 @@ func (x *JobServiceShortenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceShortenRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceShortenRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{33}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JobServiceShortenRequest) GetQueue() string {
@@ -2206,7 +2325,7 @@ type JobServiceShortenResponse struct {
 
 func (x *JobServiceShortenResponse) Reset() {
 	*x = JobServiceShortenResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[34]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2337,7 @@ func (x *JobServiceShortenResponse) String() string {
 func (*JobServiceShortenResponse) ProtoMessage() {}
 
 func (x *JobServiceShortenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[34]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2350,7 @@ func (x *JobServiceShortenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceShortenResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceShortenResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{34}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{36}
 }
 
 // Request message for JobService.Delete.
@@ -2249,7 +2368,7 @@ type JobServiceDeleteRequest struct {
 
 func (x *JobServiceDeleteRequest) Reset() {
 	*x = JobServiceDeleteRequest{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[35]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2380,7 @@ func (x *JobServiceDeleteRequest) String() string {
 func (*JobServiceDeleteRequest) ProtoMessage() {}
 
 func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[35]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2393,7 @@ func (x *JobServiceDeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteRequest.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteRequest) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{35}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *JobServiceDeleteRequest) GetQueue() string {
@@ -2309,7 +2428,7 @@ type JobServiceDeleteResponse struct {
 
 func (x *JobServiceDeleteResponse) Reset() {
 	*x = JobServiceDeleteResponse{}
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[36]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2321,7 +2440,7 @@ func (x *JobServiceDeleteResponse) String() string {
 func (*JobServiceDeleteResponse) ProtoMessage() {}
 
 func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_job_service_proto_msgTypes[36]
+	mi := &file_slotcast_v1_job_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2334,7 +2453,7 @@ func (x *JobServiceDeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobServiceDeleteResponse.ProtoReflect.Descriptor instead.
 func (*JobServiceDeleteResponse) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{36}
+	return file_slotcast_v1_job_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *JobServiceDeleteResponse) GetDeleted() bool {
@@ -2418,7 +2537,14 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05group\x18\x04 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
 	"\x06_group\"4\n" +
 	"\x18JobServiceRemoveResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x9e\x01\n" +
+	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x85\x01\n" +
+	"\x17JobServiceSignalRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
+	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\"4\n" +
+	"\x18JobServiceSignalResponse\x12\x18\n" +
+	"\aoutcome\x18\x01 \x01(\tR\aoutcome\"\x9e\x01\n" +
 	"\x1aJobServiceConfigureRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1a.slotcast.v1.QueueSettingsR\bsettings\x12#\n" +
@@ -2523,7 +2649,7 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x06_groupB\r\n" +
 	"\v_partitions\"4\n" +
 	"\x18JobServiceDeleteResponse\x12\x18\n" +
-	"\adeleted\x18\x01 \x01(\bR\adeleted2\xc0\r\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted2\x97\x0e\n" +
 	"\n" +
 	"JobService\x12L\n" +
 	"\x03Add\x12!.slotcast.v1.JobServiceAddRequest\x1a\".slotcast.v1.JobServiceAddResponse\x12Q\n" +
@@ -2533,7 +2659,8 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x04Wait\x12\".slotcast.v1.JobServiceWaitRequest\x1a#.slotcast.v1.JobServiceWaitResponse\x12O\n" +
 	"\x04List\x12\".slotcast.v1.JobServiceListRequest\x1a#.slotcast.v1.JobServiceListResponse\x12R\n" +
 	"\x05Retry\x12#.slotcast.v1.JobServiceRetryRequest\x1a$.slotcast.v1.JobServiceRetryResponse\x12U\n" +
-	"\x06Remove\x12$.slotcast.v1.JobServiceRemoveRequest\x1a%.slotcast.v1.JobServiceRemoveResponse\x12^\n" +
+	"\x06Remove\x12$.slotcast.v1.JobServiceRemoveRequest\x1a%.slotcast.v1.JobServiceRemoveResponse\x12U\n" +
+	"\x06Signal\x12$.slotcast.v1.JobServiceSignalRequest\x1a%.slotcast.v1.JobServiceSignalResponse\x12^\n" +
 	"\tConfigure\x12'.slotcast.v1.JobServiceConfigureRequest\x1a(.slotcast.v1.JobServiceConfigureResponse\x12p\n" +
 	"\x0fConfigureTenant\x12-.slotcast.v1.JobServiceConfigureTenantRequest\x1a..slotcast.v1.JobServiceConfigureTenantResponse\x12d\n" +
 	"\vListTenants\x12).slotcast.v1.JobServiceListTenantsRequest\x1a*.slotcast.v1.JobServiceListTenantsResponse\x12j\n" +
@@ -2558,7 +2685,7 @@ func file_slotcast_v1_job_service_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_job_service_proto_rawDescData
 }
 
-var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_slotcast_v1_job_service_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceAddRequest)(nil),              // 0: slotcast.v1.JobServiceAddRequest
 	(*JobServiceAddResponse)(nil),             // 1: slotcast.v1.JobServiceAddResponse
@@ -2574,121 +2701,126 @@ var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*JobServiceRetryResponse)(nil),           // 11: slotcast.v1.JobServiceRetryResponse
 	(*JobServiceRemoveRequest)(nil),           // 12: slotcast.v1.JobServiceRemoveRequest
 	(*JobServiceRemoveResponse)(nil),          // 13: slotcast.v1.JobServiceRemoveResponse
-	(*JobServiceConfigureRequest)(nil),        // 14: slotcast.v1.JobServiceConfigureRequest
-	(*JobServiceConfigureResponse)(nil),       // 15: slotcast.v1.JobServiceConfigureResponse
-	(*JobServiceConfigureTenantRequest)(nil),  // 16: slotcast.v1.JobServiceConfigureTenantRequest
-	(*JobServiceConfigureTenantResponse)(nil), // 17: slotcast.v1.JobServiceConfigureTenantResponse
-	(*JobServiceListTenantsRequest)(nil),      // 18: slotcast.v1.JobServiceListTenantsRequest
-	(*JobServiceListTenantsResponse)(nil),     // 19: slotcast.v1.JobServiceListTenantsResponse
-	(*JobServiceRetryMatchingRequest)(nil),    // 20: slotcast.v1.JobServiceRetryMatchingRequest
-	(*JobServiceRetryMatchingResponse)(nil),   // 21: slotcast.v1.JobServiceRetryMatchingResponse
-	(*JobServiceRemoveMatchingRequest)(nil),   // 22: slotcast.v1.JobServiceRemoveMatchingRequest
-	(*JobServiceRemoveMatchingResponse)(nil),  // 23: slotcast.v1.JobServiceRemoveMatchingResponse
-	(*JobServiceDescribeRequest)(nil),         // 24: slotcast.v1.JobServiceDescribeRequest
-	(*JobServiceDescribeResponse)(nil),        // 25: slotcast.v1.JobServiceDescribeResponse
-	(*QueuePartition)(nil),                    // 26: slotcast.v1.QueuePartition
-	(*JobServiceLocateRequest)(nil),           // 27: slotcast.v1.JobServiceLocateRequest
-	(*JobServiceLocateResponse)(nil),          // 28: slotcast.v1.JobServiceLocateResponse
-	(*JobServiceRedriveRequest)(nil),          // 29: slotcast.v1.JobServiceRedriveRequest
-	(*JobServiceRedriveResponse)(nil),         // 30: slotcast.v1.JobServiceRedriveResponse
-	(*JobServiceSeekRequest)(nil),             // 31: slotcast.v1.JobServiceSeekRequest
-	(*JobServiceSeekResponse)(nil),            // 32: slotcast.v1.JobServiceSeekResponse
-	(*JobServiceShortenRequest)(nil),          // 33: slotcast.v1.JobServiceShortenRequest
-	(*JobServiceShortenResponse)(nil),         // 34: slotcast.v1.JobServiceShortenResponse
-	(*JobServiceDeleteRequest)(nil),           // 35: slotcast.v1.JobServiceDeleteRequest
-	(*JobServiceDeleteResponse)(nil),          // 36: slotcast.v1.JobServiceDeleteResponse
-	nil,                                       // 37: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	(*NewJob)(nil),                            // 38: slotcast.v1.NewJob
-	(*durationpb.Duration)(nil),               // 39: google.protobuf.Duration
-	(*Producer)(nil),                          // 40: slotcast.v1.Producer
-	(*Error)(nil),                             // 41: slotcast.v1.Error
-	(*JobSelector)(nil),                       // 42: slotcast.v1.JobSelector
-	(*Job)(nil),                               // 43: slotcast.v1.Job
-	(JobState)(0),                             // 44: slotcast.v1.JobState
-	(*JobFilter)(nil),                         // 45: slotcast.v1.JobFilter
-	(*QueueSettings)(nil),                     // 46: slotcast.v1.QueueSettings
-	(*TenantSettings)(nil),                    // 47: slotcast.v1.TenantSettings
-	(*TenantStatus)(nil),                      // 48: slotcast.v1.TenantStatus
-	(*JobCounts)(nil),                         // 49: slotcast.v1.JobCounts
-	(*JobIds)(nil),                            // 50: slotcast.v1.JobIds
-	(*timestamppb.Timestamp)(nil),             // 51: google.protobuf.Timestamp
-	(*JobServiceWorkRequest)(nil),             // 52: slotcast.v1.JobServiceWorkRequest
-	(*JobServiceWorkResponse)(nil),            // 53: slotcast.v1.JobServiceWorkResponse
+	(*JobServiceSignalRequest)(nil),           // 14: slotcast.v1.JobServiceSignalRequest
+	(*JobServiceSignalResponse)(nil),          // 15: slotcast.v1.JobServiceSignalResponse
+	(*JobServiceConfigureRequest)(nil),        // 16: slotcast.v1.JobServiceConfigureRequest
+	(*JobServiceConfigureResponse)(nil),       // 17: slotcast.v1.JobServiceConfigureResponse
+	(*JobServiceConfigureTenantRequest)(nil),  // 18: slotcast.v1.JobServiceConfigureTenantRequest
+	(*JobServiceConfigureTenantResponse)(nil), // 19: slotcast.v1.JobServiceConfigureTenantResponse
+	(*JobServiceListTenantsRequest)(nil),      // 20: slotcast.v1.JobServiceListTenantsRequest
+	(*JobServiceListTenantsResponse)(nil),     // 21: slotcast.v1.JobServiceListTenantsResponse
+	(*JobServiceRetryMatchingRequest)(nil),    // 22: slotcast.v1.JobServiceRetryMatchingRequest
+	(*JobServiceRetryMatchingResponse)(nil),   // 23: slotcast.v1.JobServiceRetryMatchingResponse
+	(*JobServiceRemoveMatchingRequest)(nil),   // 24: slotcast.v1.JobServiceRemoveMatchingRequest
+	(*JobServiceRemoveMatchingResponse)(nil),  // 25: slotcast.v1.JobServiceRemoveMatchingResponse
+	(*JobServiceDescribeRequest)(nil),         // 26: slotcast.v1.JobServiceDescribeRequest
+	(*JobServiceDescribeResponse)(nil),        // 27: slotcast.v1.JobServiceDescribeResponse
+	(*QueuePartition)(nil),                    // 28: slotcast.v1.QueuePartition
+	(*JobServiceLocateRequest)(nil),           // 29: slotcast.v1.JobServiceLocateRequest
+	(*JobServiceLocateResponse)(nil),          // 30: slotcast.v1.JobServiceLocateResponse
+	(*JobServiceRedriveRequest)(nil),          // 31: slotcast.v1.JobServiceRedriveRequest
+	(*JobServiceRedriveResponse)(nil),         // 32: slotcast.v1.JobServiceRedriveResponse
+	(*JobServiceSeekRequest)(nil),             // 33: slotcast.v1.JobServiceSeekRequest
+	(*JobServiceSeekResponse)(nil),            // 34: slotcast.v1.JobServiceSeekResponse
+	(*JobServiceShortenRequest)(nil),          // 35: slotcast.v1.JobServiceShortenRequest
+	(*JobServiceShortenResponse)(nil),         // 36: slotcast.v1.JobServiceShortenResponse
+	(*JobServiceDeleteRequest)(nil),           // 37: slotcast.v1.JobServiceDeleteRequest
+	(*JobServiceDeleteResponse)(nil),          // 38: slotcast.v1.JobServiceDeleteResponse
+	nil,                                       // 39: slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	(*NewJob)(nil),                            // 40: slotcast.v1.NewJob
+	(*durationpb.Duration)(nil),               // 41: google.protobuf.Duration
+	(*Producer)(nil),                          // 42: slotcast.v1.Producer
+	(*Error)(nil),                             // 43: slotcast.v1.Error
+	(*JobSelector)(nil),                       // 44: slotcast.v1.JobSelector
+	(*Job)(nil),                               // 45: slotcast.v1.Job
+	(JobState)(0),                             // 46: slotcast.v1.JobState
+	(*JobFilter)(nil),                         // 47: slotcast.v1.JobFilter
+	(*QueueSettings)(nil),                     // 48: slotcast.v1.QueueSettings
+	(*TenantSettings)(nil),                    // 49: slotcast.v1.TenantSettings
+	(*TenantStatus)(nil),                      // 50: slotcast.v1.TenantStatus
+	(*JobCounts)(nil),                         // 51: slotcast.v1.JobCounts
+	(*JobIds)(nil),                            // 52: slotcast.v1.JobIds
+	(*timestamppb.Timestamp)(nil),             // 53: google.protobuf.Timestamp
+	(*JobServiceWorkRequest)(nil),             // 54: slotcast.v1.JobServiceWorkRequest
+	(*JobServiceWorkResponse)(nil),            // 55: slotcast.v1.JobServiceWorkResponse
 }
 var file_slotcast_v1_job_service_proto_depIdxs = []int32{
-	38, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
-	39, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
-	40, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
+	40, // 0: slotcast.v1.JobServiceAddRequest.jobs:type_name -> slotcast.v1.NewJob
+	41, // 1: slotcast.v1.JobServiceAddRequest.remember:type_name -> google.protobuf.Duration
+	42, // 2: slotcast.v1.JobServiceAddRequest.producer:type_name -> slotcast.v1.Producer
 	2,  // 3: slotcast.v1.JobServiceAddResponse.jobs:type_name -> slotcast.v1.AddedJob
-	41, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
-	42, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
-	43, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
-	39, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
-	43, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
-	44, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
-	45, // 10: slotcast.v1.JobServiceListRequest.filter:type_name -> slotcast.v1.JobFilter
-	43, // 11: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
+	43, // 4: slotcast.v1.AddedJob.error:type_name -> slotcast.v1.Error
+	44, // 5: slotcast.v1.JobServiceGetRequest.job:type_name -> slotcast.v1.JobSelector
+	45, // 6: slotcast.v1.JobServiceGetResponse.job:type_name -> slotcast.v1.Job
+	41, // 7: slotcast.v1.JobServiceWaitRequest.timeout:type_name -> google.protobuf.Duration
+	45, // 8: slotcast.v1.JobServiceWaitResponse.job:type_name -> slotcast.v1.Job
+	46, // 9: slotcast.v1.JobServiceListRequest.state:type_name -> slotcast.v1.JobState
+	47, // 10: slotcast.v1.JobServiceListRequest.filter:type_name -> slotcast.v1.JobFilter
+	45, // 11: slotcast.v1.JobServiceListResponse.jobs:type_name -> slotcast.v1.Job
 	9,  // 12: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
-	42, // 13: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
-	42, // 14: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	46, // 15: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	47, // 16: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
-	48, // 17: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
-	44, // 18: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
-	45, // 19: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
-	44, // 20: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
-	45, // 21: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
-	46, // 22: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	49, // 23: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
-	26, // 24: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	37, // 25: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	50, // 26: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
-	49, // 27: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	51, // 28: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	39, // 29: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
-	0,  // 30: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	0,  // 31: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
-	52, // 32: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 33: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 34: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 35: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 36: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 37: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 38: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	16, // 39: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
-	18, // 40: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
-	20, // 41: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
-	22, // 42: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
-	24, // 43: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	27, // 44: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	29, // 45: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	31, // 46: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	33, // 47: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
-	35, // 48: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 49: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	1,  // 50: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
-	53, // 51: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 52: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 53: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 54: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 55: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 56: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 57: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	17, // 58: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
-	19, // 59: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
-	21, // 60: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
-	23, // 61: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
-	25, // 62: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	28, // 63: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	30, // 64: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	32, // 65: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	34, // 66: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
-	36, // 67: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	49, // [49:68] is the sub-list for method output_type
-	30, // [30:49] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	44, // 13: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
+	44, // 14: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
+	44, // 15: slotcast.v1.JobServiceSignalRequest.job:type_name -> slotcast.v1.JobSelector
+	48, // 16: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	49, // 17: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
+	50, // 18: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
+	46, // 19: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
+	47, // 20: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	46, // 21: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
+	47, // 22: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	48, // 23: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	51, // 24: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	28, // 25: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
+	39, // 26: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	52, // 27: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
+	51, // 28: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	53, // 29: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	41, // 30: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
+	0,  // 31: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	0,  // 32: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	54, // 33: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 34: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 35: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 36: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 37: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 38: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 39: slotcast.v1.JobService.Signal:input_type -> slotcast.v1.JobServiceSignalRequest
+	16, // 40: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	18, // 41: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
+	20, // 42: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
+	22, // 43: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
+	24, // 44: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
+	26, // 45: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	29, // 46: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	31, // 47: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	33, // 48: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	35, // 49: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
+	37, // 50: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 51: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 52: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	55, // 53: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 54: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 55: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 56: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 57: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 58: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 59: slotcast.v1.JobService.Signal:output_type -> slotcast.v1.JobServiceSignalResponse
+	17, // 60: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	19, // 61: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
+	21, // 62: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
+	23, // 63: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
+	25, // 64: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
+	27, // 65: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	30, // 66: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	32, // 67: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	34, // 68: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	36, // 69: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
+	38, // 70: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	51, // [51:71] is the sub-list for method output_type
+	31, // [31:51] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -2709,11 +2841,11 @@ func file_slotcast_v1_job_service_proto_init() {
 	}
 	file_slotcast_v1_job_service_proto_msgTypes[10].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[12].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[16].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[27].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[18].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_slotcast_v1_job_service_proto_msgTypes[35].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[31].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[37].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		TypeRegistry: new(protoregistry.Types),
@@ -2722,7 +2854,7 @@ func file_slotcast_v1_job_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_job_service_proto_rawDesc), len(file_slotcast_v1_job_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -41,7 +41,9 @@ type JobServiceWorkRequest struct {
 	// The jobs with a `timeout` whose handlers have begun. A new call repeats this for those that it holds.
 	Started []*JobStart `protobuf:"bytes,6,rep,name=started,proto3" json:"started,omitempty"`
 	// A short form of `outcomes` for jobs of a series that are `done`.
-	Done          []*TokenSeries `protobuf:"bytes,7,rep,name=done,proto3" json:"done,omitempty"`
+	Done []*TokenSeries `protobuf:"bytes,7,rep,name=done,proto3" json:"done,omitempty"`
+	// Requests of running handlers. A new call repeats those that have no whole answer yet.
+	Cells         []*CellRequest `protobuf:"bytes,8,rep,name=cells,proto3" json:"cells,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -125,6 +127,13 @@ func (x *JobServiceWorkRequest) GetDone() []*TokenSeries {
 	return nil
 }
 
+func (x *JobServiceWorkRequest) GetCells() []*CellRequest {
+	if x != nil {
+		return x.Cells
+	}
+	return nil
+}
+
 // The worker and its queues.
 type WorkOpen struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -160,8 +169,10 @@ type WorkOpen struct {
 	TakesSeries bool `protobuf:"varint,12,opt,name=takes_series,json=takesSeries,proto3" json:"takes_series,omitempty"`
 	// With `takes_series`: a series may also have jobs with an `id` or a time limit.
 	TakesFullSeries bool `protobuf:"varint,13,opt,name=takes_full_series,json=takesFullSeries,proto3" json:"takes_full_series,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The worker can send `cells`. Without this it gets no job that has a journal.
+	TakesCells    bool `protobuf:"varint,14,opt,name=takes_cells,json=takesCells,proto3" json:"takes_cells,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkOpen) Reset() {
@@ -281,6 +292,13 @@ func (x *WorkOpen) GetTakesSeries() bool {
 func (x *WorkOpen) GetTakesFullSeries() bool {
 	if x != nil {
 		return x.TakesFullSeries
+	}
+	return false
+}
+
+func (x *WorkOpen) GetTakesCells() bool {
+	if x != nil {
+		return x.TakesCells
 	}
 	return false
 }
@@ -473,6 +491,7 @@ type JobOutcome struct {
 	//	*JobOutcome_Failed
 	//	*JobOutcome_Rejected
 	//	*JobOutcome_Released
+	//	*JobOutcome_Parked
 	Outcome isJobOutcome_Outcome `protobuf_oneof:"outcome"`
 	// With `failed` or `rejected`: the handler's error. The node cuts it to size, and drops it below cluster version 15.
 	Failure       *JobFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
@@ -569,6 +588,15 @@ func (x *JobOutcome) GetReleased() *durationpb.Duration {
 	return nil
 }
 
+func (x *JobOutcome) GetParked() *ParkedJob {
+	if x != nil {
+		if x, ok := x.Outcome.(*JobOutcome_Parked); ok {
+			return x.Parked
+		}
+	}
+	return nil
+}
+
 func (x *JobOutcome) GetFailure() *JobFailure {
 	if x != nil {
 		return x.Failure
@@ -606,6 +634,11 @@ type JobOutcome_Released struct {
 	Released *durationpb.Duration `protobuf:"bytes,6,opt,name=released,proto3,oneof"`
 }
 
+type JobOutcome_Parked struct {
+	// A request has got the answer `park`. Send this however the handler has ended.
+	Parked *ParkedJob `protobuf:"bytes,8,opt,name=parked,proto3,oneof"`
+}
+
 func (*JobOutcome_Done) isJobOutcome_Outcome() {}
 
 func (*JobOutcome_DoneWithoutResult) isJobOutcome_Outcome() {}
@@ -615,6 +648,8 @@ func (*JobOutcome_Failed) isJobOutcome_Outcome() {}
 func (*JobOutcome_Rejected) isJobOutcome_Outcome() {}
 
 func (*JobOutcome_Released) isJobOutcome_Outcome() {}
+
+func (*JobOutcome_Parked) isJobOutcome_Outcome() {}
 
 // A frame from the node. Process its fields in this order.
 type JobServiceWorkResponse struct {
@@ -635,8 +670,12 @@ type JobServiceWorkResponse struct {
 	Partitions []uint32 `protobuf:"varint,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
 	// A short form of `confirmed`. It only names jobs that the worker has reported in `done`.
 	ConfirmedSeries []*TokenSeries `protobuf:"bytes,8,rep,name=confirmed_series,json=confirmedSeries,proto3" json:"confirmed_series,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The answers to `cells`, in any order.
+	Cells []*CellAnswer `protobuf:"bytes,9,rep,name=cells,proto3" json:"cells,omitempty"`
+	// Set in the first frame for a worker that `takes_cells`. An older node does not set it, and would never answer.
+	ServesCells   bool `protobuf:"varint,10,opt,name=serves_cells,json=servesCells,proto3" json:"serves_cells,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobServiceWorkResponse) Reset() {
@@ -723,6 +762,20 @@ func (x *JobServiceWorkResponse) GetConfirmedSeries() []*TokenSeries {
 		return x.ConfirmedSeries
 	}
 	return nil
+}
+
+func (x *JobServiceWorkResponse) GetCells() []*CellAnswer {
+	if x != nil {
+		return x.Cells
+	}
+	return nil
+}
+
+func (x *JobServiceWorkResponse) GetServesCells() bool {
+	if x != nil {
+		return x.ServesCells
+	}
+	return false
 }
 
 // One attempt of a job.
@@ -931,11 +984,653 @@ func (x *JobCancellation) GetReason() string {
 	return ""
 }
 
+// Asks for one cell of a job's journal (docs/steps.md). It needs cluster version 16.
+type CellRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's token.
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// Numbers the handler's calls within this attempt, and comes back in the answer. Both requests of a step have the same.
+	Call uint32 `protobuf:"varint,2,opt,name=call,proto3" json:"call,omitempty"`
+	// The cell's name, of 1 to 256 bytes. An attempt may use it in only one call.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// Required.
+	//
+	// Types that are valid to be assigned to Kind:
+	//
+	//	*CellRequest_Step
+	//	*CellRequest_Result
+	//	*CellRequest_Sleep
+	//	*CellRequest_Signal
+	//	*CellRequest_Children
+	Kind          isCellRequest_Kind `protobuf_oneof:"kind"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CellRequest) Reset() {
+	*x = CellRequest{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CellRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CellRequest) ProtoMessage() {}
+
+func (x *CellRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CellRequest.ProtoReflect.Descriptor instead.
+func (*CellRequest) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *CellRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *CellRequest) GetCall() uint32 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
+}
+
+func (x *CellRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CellRequest) GetKind() isCellRequest_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return nil
+}
+
+func (x *CellRequest) GetStep() bool {
+	if x != nil {
+		if x, ok := x.Kind.(*CellRequest_Step); ok {
+			return x.Step
+		}
+	}
+	return false
+}
+
+func (x *CellRequest) GetResult() []byte {
+	if x != nil {
+		if x, ok := x.Kind.(*CellRequest_Result); ok {
+			return x.Result
+		}
+	}
+	return nil
+}
+
+func (x *CellRequest) GetSleep() *durationpb.Duration {
+	if x != nil {
+		if x, ok := x.Kind.(*CellRequest_Sleep); ok {
+			return x.Sleep
+		}
+	}
+	return nil
+}
+
+func (x *CellRequest) GetSignal() *SignalWait {
+	if x != nil {
+		if x, ok := x.Kind.(*CellRequest_Signal); ok {
+			return x.Signal
+		}
+	}
+	return nil
+}
+
+func (x *CellRequest) GetChildren() *NewChildren {
+	if x != nil {
+		if x, ok := x.Kind.(*CellRequest_Children); ok {
+			return x.Children
+		}
+	}
+	return nil
+}
+
+type isCellRequest_Kind interface {
+	isCellRequest_Kind()
+}
+
+type CellRequest_Step struct {
+	// Asks whether the step has a result. The answer is `value`, or `empty` if its function must run.
+	Step bool `protobuf:"varint,4,opt,name=step,proto3,oneof"`
+}
+
+type CellRequest_Result struct {
+	// The function has returned this JSON of at most 1 MiB, or nothing. The answer is the `value` that is stored.
+	Result []byte `protobuf:"bytes,5,opt,name=result,proto3,oneof"`
+}
+
+type CellRequest_Sleep struct {
+	// Sleeps for this time from the first request on. The answer is `empty` once it is over.
+	Sleep *durationpb.Duration `protobuf:"bytes,6,opt,name=sleep,proto3,oneof"`
+}
+
+type CellRequest_Signal struct {
+	// Waits for the signal with the cell's name. The answer is its `value`, or `empty` after the timeout.
+	Signal *SignalWait `protobuf:"bytes,7,opt,name=signal,proto3,oneof"`
+}
+
+type CellRequest_Children struct {
+	// Adds children once, and waits until all have ended. The answer is `children`.
+	Children *NewChildren `protobuf:"bytes,8,opt,name=children,proto3,oneof"`
+}
+
+func (*CellRequest_Step) isCellRequest_Kind() {}
+
+func (*CellRequest_Result) isCellRequest_Kind() {}
+
+func (*CellRequest_Sleep) isCellRequest_Kind() {}
+
+func (*CellRequest_Signal) isCellRequest_Kind() {}
+
+func (*CellRequest_Children) isCellRequest_Kind() {}
+
+// A wait for a signal.
+type SignalWait struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It counts from the first request. If unset, there is no limit.
+	Timeout       *durationpb.Duration `protobuf:"bytes,1,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignalWait) Reset() {
+	*x = SignalWait{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignalWait) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignalWait) ProtoMessage() {}
+
+func (x *SignalWait) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignalWait.ProtoReflect.Descriptor instead.
+func (*SignalWait) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *SignalWait) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
+// The children of one call.
+type NewChildren struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Their queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// At most 10,000 jobs, of 30 MiB together. They cannot have `id`, `every`, `unique`, `replace` or `tenant`: the broker
+	// names them, keeps their results, and gives them the tenant of their parent.
+	Jobs []*NewJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// Children that have not ended this long after the first request are removed. If unset, there is no limit.
+	Timeout *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// As in Configure.
+	Partitions    *uint32 `protobuf:"varint,4,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NewChildren) Reset() {
+	*x = NewChildren{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NewChildren) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NewChildren) ProtoMessage() {}
+
+func (x *NewChildren) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NewChildren.ProtoReflect.Descriptor instead.
+func (*NewChildren) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *NewChildren) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *NewChildren) GetJobs() []*NewJob {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *NewChildren) GetTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.Timeout
+	}
+	return nil
+}
+
+func (x *NewChildren) GetPartitions() uint32 {
+	if x != nil && x.Partitions != nil {
+		return *x.Partitions
+	}
+	return 0
+}
+
+// The answer to a CellRequest.
+type CellAnswer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's token.
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// As in the request.
+	Call uint32 `protobuf:"varint,2,opt,name=call,proto3" json:"call,omitempty"`
+	// One of these is set.
+	//
+	// Types that are valid to be assigned to Answer:
+	//
+	//	*CellAnswer_Value
+	//	*CellAnswer_Empty
+	//	*CellAnswer_Park
+	//	*CellAnswer_Children
+	//	*CellAnswer_Error
+	Answer isCellAnswer_Answer `protobuf_oneof:"answer"`
+	// With `error`: another attempt would fail too, so reject the job unless the handler catches the error.
+	Permanent     bool `protobuf:"varint,8,opt,name=permanent,proto3" json:"permanent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CellAnswer) Reset() {
+	*x = CellAnswer{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CellAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CellAnswer) ProtoMessage() {}
+
+func (x *CellAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CellAnswer.ProtoReflect.Descriptor instead.
+func (*CellAnswer) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *CellAnswer) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *CellAnswer) GetCall() uint32 {
+	if x != nil {
+		return x.Call
+	}
+	return 0
+}
+
+func (x *CellAnswer) GetAnswer() isCellAnswer_Answer {
+	if x != nil {
+		return x.Answer
+	}
+	return nil
+}
+
+func (x *CellAnswer) GetValue() []byte {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Value); ok {
+			return x.Value
+		}
+	}
+	return nil
+}
+
+func (x *CellAnswer) GetEmpty() bool {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Empty); ok {
+			return x.Empty
+		}
+	}
+	return false
+}
+
+func (x *CellAnswer) GetPark() bool {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Park); ok {
+			return x.Park
+		}
+	}
+	return false
+}
+
+func (x *CellAnswer) GetChildren() *ChildOutcomes {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Children); ok {
+			return x.Children
+		}
+	}
+	return nil
+}
+
+func (x *CellAnswer) GetError() *Error {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+func (x *CellAnswer) GetPermanent() bool {
+	if x != nil {
+		return x.Permanent
+	}
+	return false
+}
+
+type isCellAnswer_Answer interface {
+	isCellAnswer_Answer()
+}
+
+type CellAnswer_Value struct {
+	// The step's result or the signal's value: JSON, or nothing.
+	Value []byte `protobuf:"bytes,3,opt,name=value,proto3,oneof"`
+}
+
+type CellAnswer_Empty struct {
+	// The step has no result yet, the sleep is over, or no signal has come in time.
+	Empty bool `protobuf:"varint,4,opt,name=empty,proto3,oneof"`
+}
+
+type CellAnswer_Park struct {
+	// Any request may get this. Stop the handler, let its running steps end, and send the outcome `parked`.
+	Park bool `protobuf:"varint,5,opt,name=park,proto3,oneof"`
+}
+
+type CellAnswer_Children struct {
+	// All children have ended.
+	Children *ChildOutcomes `protobuf:"bytes,6,opt,name=children,proto3,oneof"`
+}
+
+type CellAnswer_Error struct {
+	// The call has failed, and the handler gets this error.
+	Error *Error `protobuf:"bytes,7,opt,name=error,proto3,oneof"`
+}
+
+func (*CellAnswer_Value) isCellAnswer_Answer() {}
+
+func (*CellAnswer_Empty) isCellAnswer_Answer() {}
+
+func (*CellAnswer_Park) isCellAnswer_Answer() {}
+
+func (*CellAnswer_Children) isCellAnswer_Answer() {}
+
+func (*CellAnswer_Error) isCellAnswer_Answer() {}
+
+// A part of the outcomes of one call's children, in the order of the request.
+type ChildOutcomes struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The index of the first one. After a new call it begins at 0 again.
+	First uint32 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`
+	// The outcomes.
+	Outcomes []*ChildOutcome `protobuf:"bytes,2,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	// Further parts follow.
+	More bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	// In the last part, if a child has failed: the message of the permanent error that the handler gets.
+	Failure       string `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChildOutcomes) Reset() {
+	*x = ChildOutcomes{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChildOutcomes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChildOutcomes) ProtoMessage() {}
+
+func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChildOutcomes.ProtoReflect.Descriptor instead.
+func (*ChildOutcomes) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ChildOutcomes) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ChildOutcomes) GetOutcomes() []*ChildOutcome {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+func (x *ChildOutcomes) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *ChildOutcomes) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+// How a child has ended.
+type ChildOutcome struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `done`, `dead`, `removed`, `lost` or `timeout`.
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// If it is done: its result as JSON, or nothing.
+	Result []byte `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	// Otherwise: the reason.
+	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// The `id` that it has in its queue.
+	Id            string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChildOutcome) Reset() {
+	*x = ChildOutcome{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChildOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChildOutcome) ProtoMessage() {}
+
+func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChildOutcome.ProtoReflect.Descriptor instead.
+func (*ChildOutcome) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ChildOutcome) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ChildOutcome) GetResult() []byte {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *ChildOutcome) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *ChildOutcome) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+// A job that waits without a worker. It runs again when one of the cells is complete.
+type ParkedJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of the cells that have got the answer `park`.
+	Cells         []string `protobuf:"bytes,1,rep,name=cells,proto3" json:"cells,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ParkedJob) Reset() {
+	*x = ParkedJob{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParkedJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParkedJob) ProtoMessage() {}
+
+func (x *ParkedJob) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParkedJob.ProtoReflect.Descriptor instead.
+func (*ParkedJob) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ParkedJob) GetCells() []string {
+	if x != nil {
+		return x.Cells
+	}
+	return nil
+}
+
 var File_slotcast_v1_work_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\n" +
-	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\xbc\x02\n" +
+	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x17slotcast/v1/reply.proto\x1a\x18slotcast/v1/stream.proto\"\xec\x02\n" +
 	"\x15JobServiceWorkRequest\x12)\n" +
 	"\x04open\x18\x01 \x01(\v2\x15.slotcast.v1.WorkOpenR\x04open\x12\x18\n" +
 	"\arunning\x18\x02 \x03(\tR\arunning\x124\n" +
@@ -943,7 +1638,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\boutcomes\x18\x04 \x03(\v2\x17.slotcast.v1.JobOutcomeR\boutcomes\x12\x14\n" +
 	"\x05drain\x18\x05 \x01(\bR\x05drain\x12/\n" +
 	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\x12,\n" +
-	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\"\xa0\x03\n" +
+	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\x12.\n" +
+	"\x05cells\x18\b \x03(\v2\x18.slotcast.v1.CellRequestR\x05cells\"\xc1\x03\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -960,7 +1656,9 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	" \x01(\bR\trelocates\x12%\n" +
 	"\x0ereports_starts\x18\v \x01(\bR\rreportsStarts\x12!\n" +
 	"\ftakes_series\x18\f \x01(\bR\vtakesSeries\x12*\n" +
-	"\x11takes_full_series\x18\r \x01(\bR\x0ftakesFullSeries\"S\n" +
+	"\x11takes_full_series\x18\r \x01(\bR\x0ftakesFullSeries\x12\x1f\n" +
+	"\vtakes_cells\x18\x0e \x01(\bR\n" +
+	"takesCells\"S\n" +
 	"\vTokenSeries\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\rR\x05first\x12\x14\n" +
@@ -970,7 +1668,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\aelapsed\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xaa\x02\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xdc\x02\n" +
 	"\n" +
 	"JobOutcome\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
@@ -978,11 +1676,12 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x13done_without_result\x18\x03 \x01(\tH\x00R\x11doneWithoutResult\x12\x18\n" +
 	"\x06failed\x18\x04 \x01(\tH\x00R\x06failed\x12\x1c\n" +
 	"\brejected\x18\x05 \x01(\tH\x00R\brejected\x127\n" +
-	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleased\x126\n" +
+	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleased\x120\n" +
+	"\x06parked\x18\b \x01(\v2\x16.slotcast.v1.ParkedJobH\x00R\x06parked\x126\n" +
 	"\afailure\x18\a \x01(\v2\x17.slotcast.v1.JobFailureH\x01R\afailure\x88\x01\x01B\t\n" +
 	"\aoutcomeB\n" +
 	"\n" +
-	"\b_failure\"\xe4\x02\n" +
+	"\b_failure\"\xb6\x03\n" +
 	"\x16JobServiceWorkResponse\x12\x1c\n" +
 	"\tconfirmed\x18\x01 \x03(\tR\tconfirmed\x12:\n" +
 	"\tcancelled\x18\x02 \x03(\v2\x1c.slotcast.v1.JobCancellationR\tcancelled\x12*\n" +
@@ -993,7 +1692,10 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\n" +
 	"partitions\x18\a \x03(\rR\n" +
 	"partitions\x12C\n" +
-	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\"\xf0\x02\n" +
+	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\x12-\n" +
+	"\x05cells\x18\t \x03(\v2\x17.slotcast.v1.CellAnswerR\x05cells\x12!\n" +
+	"\fserves_cells\x18\n" +
+	" \x01(\bR\vservesCells\"\xf0\x02\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
@@ -1011,7 +1713,51 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x06tenant\x18\f \x01(\tR\x06tenant\"?\n" +
 	"\x0fJobCancellation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reasonb\x06proto3"
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa1\x02\n" +
+	"\vCellRequest\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
+	"\x04call\x18\x02 \x01(\rR\x04call\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x04step\x18\x04 \x01(\bH\x00R\x04step\x12\x18\n" +
+	"\x06result\x18\x05 \x01(\fH\x00R\x06result\x121\n" +
+	"\x05sleep\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\x05sleep\x121\n" +
+	"\x06signal\x18\a \x01(\v2\x17.slotcast.v1.SignalWaitH\x00R\x06signal\x126\n" +
+	"\bchildren\x18\b \x01(\v2\x18.slotcast.v1.NewChildrenH\x00R\bchildrenB\x06\n" +
+	"\x04kind\"A\n" +
+	"\n" +
+	"SignalWait\x123\n" +
+	"\atimeout\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xb5\x01\n" +
+	"\vNewChildren\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
+	"\x04jobs\x18\x02 \x03(\v2\x13.slotcast.v1.NewJobR\x04jobs\x123\n" +
+	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12#\n" +
+	"\n" +
+	"partitions\x18\x04 \x01(\rH\x00R\n" +
+	"partitions\x88\x01\x01B\r\n" +
+	"\v_partitions\"\x8a\x02\n" +
+	"\n" +
+	"CellAnswer\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
+	"\x04call\x18\x02 \x01(\rR\x04call\x12\x16\n" +
+	"\x05value\x18\x03 \x01(\fH\x00R\x05value\x12\x16\n" +
+	"\x05empty\x18\x04 \x01(\bH\x00R\x05empty\x12\x14\n" +
+	"\x04park\x18\x05 \x01(\bH\x00R\x04park\x128\n" +
+	"\bchildren\x18\x06 \x01(\v2\x1a.slotcast.v1.ChildOutcomesH\x00R\bchildren\x12*\n" +
+	"\x05error\x18\a \x01(\v2\x12.slotcast.v1.ErrorH\x00R\x05error\x12\x1c\n" +
+	"\tpermanent\x18\b \x01(\bR\tpermanentB\b\n" +
+	"\x06answer\"\x8a\x01\n" +
+	"\rChildOutcomes\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\rR\x05first\x125\n" +
+	"\boutcomes\x18\x02 \x03(\v2\x19.slotcast.v1.ChildOutcomeR\boutcomes\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x18\n" +
+	"\afailure\x18\x04 \x01(\tR\afailure\"b\n" +
+	"\fChildOutcome\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\fR\x06result\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\tR\x02id\"!\n" +
+	"\tParkedJob\x12\x14\n" +
+	"\x05cells\x18\x01 \x03(\tR\x05cellsb\x06proto3"
 
 var (
 	file_slotcast_v1_work_proto_rawDescOnce sync.Once
@@ -1025,7 +1771,7 @@ func file_slotcast_v1_work_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_work_proto_rawDescData
 }
 
-var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkRequest)(nil),  // 0: slotcast.v1.JobServiceWorkRequest
 	(*WorkOpen)(nil),               // 1: slotcast.v1.WorkOpen
@@ -1036,11 +1782,20 @@ var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkResponse)(nil), // 6: slotcast.v1.JobServiceWorkResponse
 	(*LeasedJob)(nil),              // 7: slotcast.v1.LeasedJob
 	(*JobCancellation)(nil),        // 8: slotcast.v1.JobCancellation
-	(*QueueSettings)(nil),          // 9: slotcast.v1.QueueSettings
-	(*durationpb.Duration)(nil),    // 10: google.protobuf.Duration
-	(*JobFailure)(nil),             // 11: slotcast.v1.JobFailure
-	(*Field)(nil),                  // 12: slotcast.v1.Field
-	(*PackedFields)(nil),           // 13: slotcast.v1.PackedFields
+	(*CellRequest)(nil),            // 9: slotcast.v1.CellRequest
+	(*SignalWait)(nil),             // 10: slotcast.v1.SignalWait
+	(*NewChildren)(nil),            // 11: slotcast.v1.NewChildren
+	(*CellAnswer)(nil),             // 12: slotcast.v1.CellAnswer
+	(*ChildOutcomes)(nil),          // 13: slotcast.v1.ChildOutcomes
+	(*ChildOutcome)(nil),           // 14: slotcast.v1.ChildOutcome
+	(*ParkedJob)(nil),              // 15: slotcast.v1.ParkedJob
+	(*QueueSettings)(nil),          // 16: slotcast.v1.QueueSettings
+	(*durationpb.Duration)(nil),    // 17: google.protobuf.Duration
+	(*JobFailure)(nil),             // 18: slotcast.v1.JobFailure
+	(*Field)(nil),                  // 19: slotcast.v1.Field
+	(*PackedFields)(nil),           // 20: slotcast.v1.PackedFields
+	(*NewJob)(nil),                 // 21: slotcast.v1.NewJob
+	(*Error)(nil),                  // 22: slotcast.v1.Error
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
 	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
@@ -1048,22 +1803,34 @@ var file_slotcast_v1_work_proto_depIdxs = []int32{
 	5,  // 2: slotcast.v1.JobServiceWorkRequest.outcomes:type_name -> slotcast.v1.JobOutcome
 	3,  // 3: slotcast.v1.JobServiceWorkRequest.started:type_name -> slotcast.v1.JobStart
 	2,  // 4: slotcast.v1.JobServiceWorkRequest.done:type_name -> slotcast.v1.TokenSeries
-	9,  // 5: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
-	10, // 6: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
-	10, // 7: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	11, // 8: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
-	8,  // 9: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
-	7,  // 10: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	10, // 11: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
-	2,  // 12: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
-	12, // 13: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	10, // 14: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
-	13, // 15: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	9,  // 5: slotcast.v1.JobServiceWorkRequest.cells:type_name -> slotcast.v1.CellRequest
+	16, // 6: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
+	17, // 7: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
+	17, // 8: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
+	15, // 9: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
+	18, // 10: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
+	8,  // 11: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
+	7,  // 12: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
+	17, // 13: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	2,  // 14: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
+	12, // 15: slotcast.v1.JobServiceWorkResponse.cells:type_name -> slotcast.v1.CellAnswer
+	19, // 16: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	17, // 17: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	20, // 18: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
+	17, // 19: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
+	10, // 20: slotcast.v1.CellRequest.signal:type_name -> slotcast.v1.SignalWait
+	11, // 21: slotcast.v1.CellRequest.children:type_name -> slotcast.v1.NewChildren
+	17, // 22: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
+	21, // 23: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
+	17, // 24: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
+	13, // 25: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
+	22, // 26: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
+	14, // 27: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }
@@ -1072,6 +1839,7 @@ func file_slotcast_v1_work_proto_init() {
 		return
 	}
 	file_slotcast_v1_job_proto_init()
+	file_slotcast_v1_reply_proto_init()
 	file_slotcast_v1_stream_proto_init()
 	file_slotcast_v1_work_proto_msgTypes[5].OneofWrappers = []any{
 		(*JobOutcome_Done)(nil),
@@ -1079,6 +1847,22 @@ func file_slotcast_v1_work_proto_init() {
 		(*JobOutcome_Failed)(nil),
 		(*JobOutcome_Rejected)(nil),
 		(*JobOutcome_Released)(nil),
+		(*JobOutcome_Parked)(nil),
+	}
+	file_slotcast_v1_work_proto_msgTypes[9].OneofWrappers = []any{
+		(*CellRequest_Step)(nil),
+		(*CellRequest_Result)(nil),
+		(*CellRequest_Sleep)(nil),
+		(*CellRequest_Signal)(nil),
+		(*CellRequest_Children)(nil),
+	}
+	file_slotcast_v1_work_proto_msgTypes[11].OneofWrappers = []any{}
+	file_slotcast_v1_work_proto_msgTypes[12].OneofWrappers = []any{
+		(*CellAnswer_Value)(nil),
+		(*CellAnswer_Empty)(nil),
+		(*CellAnswer_Park)(nil),
+		(*CellAnswer_Children)(nil),
+		(*CellAnswer_Error)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1088,7 +1872,7 @@ func file_slotcast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_work_proto_rawDesc), len(file_slotcast_v1_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -15,8 +15,13 @@ var (
 	RecorderOf func(job any) *Recorder
 )
 
-// Recorder keeps the progress that a handler reports, from any goroutine.
+// Package slotcast also sets these, so that the values of a test become JSON as real ones do.
+var Marshal, SignalValue func(value any) ([]byte, error)
+
+// Recorder keeps the progress that a handler reports, from any goroutine, and has its journal.
 type Recorder struct {
+	Journal Journal
+
 	mu    sync.Mutex
 	texts [][]byte
 }

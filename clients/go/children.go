@@ -1,0 +1,168 @@
+// The jobs that a handler adds and waits for.
+
+package slotcast
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"slotcast/internal/pb"
+)
+
+// ChildOptions are those of [AddOptions] that a child can have. Only one of Delay and At may be set.
+type ChildOptions struct {
+	Order   string
+	Delay   time.Duration
+	At      time.Time
+	Timeout time.Duration // the time limit of each of its attempts
+}
+
+// ChildrenOptions are those of [Children].
+type ChildrenOptions struct {
+	// All applies to every child.
+	All ChildOptions
+	// Each returns the options of the child with this index. Those that it sets take the place of those in All.
+	Each func(index int) ChildOptions
+	// WaitTimeout limits the whole wait, like the timeout of [WaitFor]. Children that have not ended by then are removed.
+	WaitTimeout time.Duration
+}
+
+// ChildState is how a child has ended.
+type ChildState string
+
+// The ends of a child.
+const (
+	ChildDone    ChildState = "done"
+	ChildDead    ChildState = "dead"
+	ChildRemoved ChildState = "removed"
+	ChildLost    ChildState = "lost"    // its queue no longer has it, or its result could not be stored
+	ChildTimeout ChildState = "timeout" // it had not ended within the WaitTimeout
+)
+
+// ChildOutcome is what has become of one child.
+type ChildOutcome struct {
+	ID     string // the one that it has in its queue
+	State  ChildState
+	Result json.RawMessage // if it is done, and has one
+	Error  string          // why it is not done
+}
+
+// ChildrenFailedError means that all children have ended, but not all are done. It comes marked as [Unrecoverable].
+type ChildrenFailedError struct {
+	Message  string
+	Outcomes []ChildOutcome // of all children, in their order
+}
+
+func (e *ChildrenFailedError) Error() string { return e.Message }
+
+// Children adds a job to the queue for each item, once, and returns [ErrParked] until all have ended. It then returns
+// their results in the order of the items. With struct{} as R, the results are ignored. The options may be nil.
+//
+// If a child is not done, the error wraps a [*ChildrenFailedError], and the results of the others come with it.
+//
+// The children are added with the rights of the worker's client, and have the tenant of their parent.
+func Children[R, T, C any](
+	ctx context.Context, job Job[T], name string, queue *Queue[C], items []C, options *ChildrenOptions,
+) ([]R, error) {
+	call, err := job.beginCall(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer call.End()
+	if queue == nil || !utf8.ValidString(queue.name) {
+		return nil, Unrecoverable(invalid("the queue of the children %q is nil, or its name is not UTF-8", name))
+	}
+	// A unit test has no client to make its queues with.
+	if queue.err != nil && (job.attempt != nil || queue.client != nil) {
+		return nil, Unrecoverable(queue.err)
+	}
+	o := orZero(options)
+	children := &pb.NewChildren{Queue: queue.name, Timeout: wireTimeout(o.WaitTimeout), Partitions: ifSet(queue.declared())}
+	for i, item := range items {
+		child, err := queue.childOf(ctx, item, o.of(i))
+		if err != nil {
+			return nil, fmt.Errorf("child %d of %q: %w", i, name, err)
+		}
+		children.Jobs = append(children.Jobs, child)
+	}
+	answer, err := call.ask(ctx, &pb.CellRequest{Kind: &pb.CellRequest_Children{Children: children}})
+	if err != nil {
+		return nil, err
+	}
+	return resultsOf[R](answer.GetChildren(), name)
+}
+
+func (o ChildrenOptions) of(index int) AddOptions {
+	var own ChildOptions
+	if o.Each != nil {
+		own = o.Each(index)
+	}
+	if own.Delay == 0 && own.At.IsZero() {
+		own.Delay, own.At = o.All.Delay, o.All.At
+	}
+	return AddOptions{
+		Order: cmp.Or(own.Order, o.All.Order), Delay: own.Delay, At: own.At, Timeout: cmp.Or(own.Timeout, o.All.Timeout),
+	}
+}
+
+// childOf checks a child as Add does, and leads it through the middleware, whose next stores nothing yet.
+func (q *Queue[T]) childOf(ctx context.Context, data T, o AddOptions) (*pb.NewJob, error) {
+	_, err := o.arrival()
+	if err := cmp.Or(err, o.checkFields()); err != nil {
+		return nil, Unrecoverable(err)
+	}
+	if !utf8.ValidString(o.Order) {
+		return nil, Unrecoverable(invalid("Order is not UTF-8"))
+	}
+	child := o.wireFields()
+	if child.Data, err = q.payloadOf(data); err != nil {
+		return nil, Unrecoverable(err)
+	}
+	if o.Delay != 0 {
+		child.When = &pb.NewJob_Delay{Delay: wireDuration(&o.Delay)}
+	} else if !o.At.IsZero() {
+		child.When = &pb.NewJob_At{At: timestamppb.New(time.UnixMilli(max(o.At.UnixMilli(), 0)))}
+	}
+	if q.client == nil {
+		return child, nil
+	}
+	job := &Adding{Queue: q.name, Data: data, Options: o, Fields: map[string]string{}}
+	return child, q.client.throughAdd(ctx, job, func(ctx context.Context) error {
+		fields, err := q.client.furtherFields(ctx, job.Fields, false)
+		for _, name := range slices.SortedFunc(maps.Keys(fields), traceLast) {
+			child.Fields = append(child.Fields, &pb.Field{Name: []byte(name), Value: []byte(fields[name])})
+		}
+		return Unrecoverable(err)
+	})
+}
+
+func resultsOf[R any](ended *pb.ChildOutcomes, name string) ([]R, error) {
+	results := make([]R, len(ended.GetOutcomes()))
+	var unreadable error
+	for i, each := range ended.GetOutcomes() {
+		var err error
+		if results[i], err = valueOf[R](each.Result, "a result of the children", name); err != nil && unreadable == nil {
+			unreadable = fmt.Errorf("child %d: %w", i, err)
+		}
+	}
+	if ended.GetFailure() == "" {
+		return results, unreadable
+	}
+	failed := &ChildrenFailedError{Message: ended.Failure}
+	for _, each := range ended.Outcomes {
+		outcome := ChildOutcome{ID: each.Id, State: ChildState(each.State), Error: each.Error}
+		if len(each.Result) > 0 {
+			outcome.Result = each.Result
+		}
+		failed.Outcomes = append(failed.Outcomes, outcome)
+	}
+	return results, Unrecoverable(failed)
+}

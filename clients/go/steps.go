@@ -1,0 +1,176 @@
+// The steps, sleeps and waits of a handler.
+
+package slotcast
+
+import (
+	"context"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"slotcast/internal/pb"
+	"slotcast/internal/testjob"
+)
+
+// ErrParked means that the job has to wait, which it does without a worker. Return it from the handler, which runs again
+// from its first line when the wait is over. The job is parked even if the handler returns something else.
+//
+// It is no failure, so [IsRetryLater] is true for it.
+var ErrParked error = parked{}
+
+type parked struct{}
+
+func (parked) Error() string { return "slotcast: the job is parked" }
+
+// cellSource is the journal of an attempt, or that of a job in a unit test.
+type cellSource interface {
+	// Begin numbers a call of the handler. Unless it fails, End must follow.
+	Begin() (call uint32, _ error)
+	End()
+	Ask(context.Context, *pb.CellRequest) (*pb.CellAnswer, error)
+}
+
+// cellCall is one call of a handler for a cell.
+type cellCall struct {
+	cellSource
+	number uint32
+	name   string
+}
+
+func (j Job[T]) beginCall(ctx context.Context, name string) (call cellCall, err error) {
+	if j.attempt != nil {
+		journal := j.attempt.openJournal()
+		if journal == nil {
+			return call, errHandlerEnded
+		}
+		call.cellSource = journal
+	} else if j.recorder != nil {
+		call.cellSource = &j.recorder.Journal
+	} else {
+		call.cellSource = new(testjob.Journal)
+	}
+	if call.number, err = call.Begin(); err != nil {
+		return call, err
+	}
+	if call.name, err = name, context.Cause(ctx); !utf8.ValidString(name) {
+		err = Unrecoverable(invalid("the name %.80q is not UTF-8", name))
+	}
+	if err != nil {
+		call.End()
+	}
+	return call, err
+}
+
+// ask turns the answers `park` and `error` into errors.
+func (c cellCall) ask(ctx context.Context, request *pb.CellRequest) (*pb.CellAnswer, error) {
+	request.Call, request.Name = c.number, c.name
+	switch answer, err := c.Ask(ctx, request); {
+	case err != nil:
+		return nil, err
+	case answer.GetPark():
+		return nil, ErrParked
+	case answer.GetError() == nil:
+		return answer, nil
+	case answer.Permanent:
+		return nil, Unrecoverable(replyError(answer.GetError()))
+	default:
+		return nil, replyError(answer.GetError())
+	}
+}
+
+func (j Job[T]) askOnce(ctx context.Context, name string, request *pb.CellRequest) (*pb.CellAnswer, error) {
+	call, err := j.beginCall(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer call.End()
+	return call.ask(ctx, request)
+}
+
+// Step runs a function and records its result under a name. When the handler runs again, Step returns that result and
+// skips the function. The result passes through JSON, also the first time, and has at most 1 MiB.
+//
+// If the function fails, nothing is recorded and Step returns its error. It can also run again if a worker dies before
+// the result is recorded. An attempt may use each name once, for a step, a sleep, a signal or children.
+func Step[R, T any](ctx context.Context, job Job[T], name string, run func(context.Context) (R, error)) (R, error) {
+	stored, err := job.step(ctx, name, func() ([]byte, error) {
+		result, err := run(ctx)
+		if err != nil {
+			return nil, err
+		}
+		text, err := marshal(result)
+		if err != nil {
+			return nil, Unrecoverable(fmt.Errorf("JSON cannot hold the result of the step %q: %w", name, err))
+		}
+		return text, nil
+	})
+	if err != nil {
+		return *new(R), err
+	}
+	return valueOf[R](stored, "the result of the step", name)
+}
+
+// Step is the function [Step] for work that has no result.
+func (j Job[T]) Step(ctx context.Context, name string, run func(context.Context) error) error {
+	_, err := j.step(ctx, name, func() ([]byte, error) { return nil, run(ctx) })
+	return err
+}
+
+func (j Job[T]) step(ctx context.Context, name string, run func() ([]byte, error)) ([]byte, error) {
+	call, err := j.beginCall(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer call.End()
+	answer, err := call.ask(ctx, &pb.CellRequest{Kind: &pb.CellRequest_Step{Step: true}})
+	if !answer.GetEmpty() {
+		return answer.GetValue(), err
+	}
+	result, err := run()
+	if err != nil {
+		return nil, err
+	}
+	answer, err = call.ask(ctx, &pb.CellRequest{Kind: &pb.CellRequest_Result{Result: result}})
+	return answer.GetValue(), err
+}
+
+// Sleep returns [ErrParked] until the duration has passed since the job first came here, and nil from then on.
+func (j Job[T]) Sleep(ctx context.Context, name string, duration time.Duration) error {
+	_, err := j.askOnce(ctx, name, &pb.CellRequest{Kind: &pb.CellRequest_Sleep{Sleep: durationpb.New(max(duration, 0))}})
+	return err
+}
+
+// WaitFor returns the value of the job's signal with this name, and [ErrParked] while there is none. After the timeout,
+// which counts from when the job first came here, ok is false. A timeout of 0 or Unlimited means no limit, and another
+// negative one has passed already.
+//
+// With struct{} as V, the value is ignored.
+func WaitFor[V, T any](ctx context.Context, job Job[T], name string, timeout time.Duration) (_ V, ok bool, _ error) {
+	wait := &pb.SignalWait{Timeout: wireTimeout(timeout)}
+	answer, err := job.askOnce(ctx, name, &pb.CellRequest{Kind: &pb.CellRequest_Signal{Signal: wait}})
+	if err != nil || answer.GetEmpty() {
+		return *new(V), false, err
+	}
+	value, err := valueOf[V](answer.GetValue(), "the value of the signal", name)
+	return value, err == nil, err
+}
+
+func wireTimeout(timeout time.Duration) *durationpb.Duration {
+	if timeout == 0 || timeout == Unlimited {
+		return nil
+	}
+	return durationpb.New(max(timeout, 0))
+}
+
+// valueOf fails for good, because a cell never changes.
+func valueOf[V any](text []byte, what, name string) (value V, _ error) {
+	if _, isIgnored := any(&value).(*struct{}); isIgnored || len(text) == 0 {
+		return value, nil
+	}
+	if err := unmarshal(text, &value); err != nil {
+		return *new(V), Unrecoverable(fmt.Errorf("%s %q is %w", what, name, err))
+	}
+	return value, nil
+}
