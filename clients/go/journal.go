@@ -15,7 +15,7 @@ import (
 )
 
 // A node takes frames of 32 MiB. The rest is room for the token and the envelope.
-const cellRequestBytesMax = 32<<20 - 4<<10
+const cellRequestBytesMax = commandBytesMax - 4<<10
 
 var (
 	errHandlerEnded = errors.New("slotcast: the handler of this job has returned")

@@ -93,6 +93,7 @@ func TestOnlyAFailureMarksItsSpan(t *testing.T) {
 		return last()
 	}
 	equal(t, handle(slotcast.RetryLater(time.Second)).Status().Code, codes.Unset)
+	equal(t, handle(fmt.Errorf("approving: %w", slotcast.ErrParked)).Status().Code, codes.Unset)
 	failed := handle(slotcast.Unrecoverable(fmt.Errorf("cannot charge: %w", io.EOF)))
 	equal(t, failed.Status(), sdk.Status{Code: codes.Error, Description: "cannot charge: EOF"})
 	equal(t, byKey(failed.Attributes())["error.type"], "*fmt.wrapError")

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"math"
 	"os"
 	"os/signal"
@@ -43,7 +44,7 @@ type request struct {
 	Count, Added              *int
 	Time                      int64
 
-	Tag, Data                 json.RawMessage
+	Tag, Data, Value          json.RawMessage
 	ID, Order, Traceparent    string
 	DelayMs, WaitMs           int
 	SkipIfWaiting, KeepResult bool
@@ -167,6 +168,7 @@ type finder interface {
 	Wait(context.Context, string, any) error
 	Retry(context.Context, string) (bool, error)
 	Remove(context.Context, string) (bool, error)
+	Signal(context.Context, string, string, any) (slotcast.SignalOutcome, error)
 }
 
 var refusals = map[string]error{
@@ -236,6 +238,11 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 		return change(ctx, q, r, jobs.Retry, q.RetryEntry)
 	case "remove":
 		return change(ctx, q, r, jobs.Remove, q.RemoveEntry)
+	case "signal":
+		if r.Value == nil {
+			return jobs.Signal(ctx, r.ID, r.Name, nil)
+		}
+		return jobs.Signal(ctx, r.ID, r.Name, r.Value)
 	case "schedules":
 		return collect(q.Schedules(ctx), func(job jobInfo) event {
 			rule := cmp.Or(job.Every.Cron, fmt.Sprint(job.Every.Interval.Milliseconds()))
@@ -335,11 +342,23 @@ func collect[T any](jobs iter.Seq2[T, error], show func(T) event) ([]event, erro
 func unix(at time.Time) int64 { return max(at.UnixMilli(), 0) }
 
 func statusOf(job jobInfo) event {
-	return event{
+	line := event{
 		"id": job.ID, "state": job.State, "data": job.Data, "deliveries": job.Deliveries, "progress": job.Progress,
 		"result": job.Result, "error": job.Error, "worker": job.Worker, "addedAt": unix(job.AddedAt),
 		"dueAt": unix(job.DueAt), "startedAt": unix(job.StartedAt), "endedAt": unix(job.EndedAt), "tenant": job.Tenant,
 	}
+	var cells []event
+	for _, each := range job.Cells {
+		cell := event{"name": each.Name, "kind": each.Kind, "state": each.State, "value": each.Value}
+		if c := each.Children; c != nil {
+			cell["children"] = event{"queue": c.Queue, "idPrefix": c.IDPrefix, "count": c.Count, "done": c.Done, "failed": c.Failed}
+		}
+		cells = append(cells, cell)
+	}
+	if line["waitsFor"], line["cells"] = job.WaitsFor, cells; job.Parent != nil {
+		line["parent"] = event{"queue": job.Parent.Queue, "id": job.Parent.ID}
+	}
+	return line
 }
 
 func limitsOf(s slotcast.TenantSettings) event {
@@ -383,12 +402,13 @@ var closers, postponed sync.Map
 var lastAdded sync.Map
 
 func work(ctx context.Context, client *slotcast.Client, r request) {
-	s := r.settings()
+	s, w := r.settings(), &worker{client: client}
 	options := &slotcast.WorkOptions{
 		Concurrency: orZero(r.Concurrency), Lease: orZero(s.Lease), MaxDeliveries: orZero(s.MaxDeliveries), Backoff: s.Backoff,
 		Rate: orZero(s.Rate), KeepFinished: orZero(s.KeepFinished), Timeout: orZero(s.Timeout), Group: r.Group,
 		// Go takes this at the start, before `close` names one. It outlasts the jobs that SIGTERM lets end.
 		ShutdownTimeout: 15 * time.Second,
+		OnFailure:       w.onFailure,
 	}
 	if s.Rate != nil && s.Rate.Count == 0 {
 		options.Rate.Count = slotcast.Unlimited
@@ -410,12 +430,103 @@ func work(ctx context.Context, client *slotcast.Client, r request) {
 	ended := make(chan struct{})
 	defer close(ended)
 	closers.Store(r.Queue, func() { stop(); <-ended })
-	if err := slotcast.Work(ctx, queues, slotcast.Returning(handle), options); err != nil {
+	if err := slotcast.Work(ctx, queues, slotcast.Returning(w.handle), options); err != nil {
 		tell(event{"event": "failed", "text": err.Error()})
 	}
 }
 
-func handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error) {
+type worker struct {
+	client  *slotcast.Client
+	planned sync.Map // the jobs with a plan by their IDs, since OnFailure gets only that
+}
+
+func (w *worker) onFailure(err error, id string, _ int) {
+	if found, ok := w.planned.Load(id); ok {
+		job := found.(slotcast.Job[json.RawMessage])
+		tell(event{"event": "failureHook", "queue": job.Queue, "entryId": job.EntryID, "text": err.Error()})
+	} else {
+		slog.Error("a job has failed", "job", id, "error", err)
+	}
+}
+
+// item is one part of a plan.
+type item struct {
+	Step, Sleep, WaitFor, Children, Fail *string
+	All                                  []item
+	Value                                json.RawMessage
+	ResultBytes, SleepMs, Ms, TimeoutMs  int
+	Queue                                string
+	Partitions                           int
+	Jobs                                 []request
+	Catches                              bool
+}
+
+func (w *worker) follow(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
+	value, err := w.do(ctx, job, it)
+	if err == nil || !it.Catches {
+		return value, err
+	}
+	line := event{"caught": err.Error()}
+	if failed, ok := errors.AsType[*slotcast.ChildrenFailedError](err); ok {
+		var outcomes []event
+		for _, each := range failed.Outcomes {
+			outcomes = append(outcomes, event{"state": each.State, "result": each.Result, "error": each.Error, "id": each.ID})
+		}
+		line["outcomes"] = outcomes
+	}
+	return line, nil
+}
+
+func (w *worker) do(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
+	switch {
+	case it.Step != nil:
+		return step(ctx, job, it)
+	case it.Sleep != nil:
+		return nil, job.Sleep(ctx, *it.Sleep, ms(it.Ms))
+	case it.WaitFor != nil:
+		value, _, err := slotcast.WaitFor[json.RawMessage](ctx, job, *it.WaitFor, ms(it.TimeoutMs))
+		return value, err
+	case it.Children != nil:
+		var items []json.RawMessage
+		for _, child := range it.Jobs {
+			items = append(items, child.Data)
+		}
+		options := &slotcast.ChildrenOptions{WaitTimeout: ms(it.TimeoutMs), Each: func(i int) slotcast.ChildOptions {
+			o := it.Jobs[i].addOptions()
+			return slotcast.ChildOptions{Order: o.Order, Delay: o.Delay, Timeout: o.Timeout}
+		}}
+		q := request{Partitions: it.Partitions}.open(w.client, it.Queue)
+		return slotcast.Children[json.RawMessage](ctx, job, *it.Children, q, items, options)
+	}
+	var group sync.WaitGroup
+	values, errs := make([]any, len(it.All)), make([]error, len(it.All))
+	for i, each := range it.All {
+		group.Go(func() { values[i], errs[i] = w.follow(ctx, job, each) })
+	}
+	group.Wait()
+	return values, errors.Join(errs...)
+}
+
+func step(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
+	run := func(context.Context) error {
+		tell(event{"event": "ran", "queue": job.Queue, "entryId": job.EntryID, "name": *it.Step})
+		if time.Sleep(ms(it.SleepMs)); it.Fail != nil {
+			return errors.New(*it.Fail)
+		}
+		return nil
+	}
+	if it.Value == nil && it.ResultBytes == 0 {
+		return nil, job.Step(ctx, *it.Step, run)
+	}
+	return slotcast.Step(ctx, job, *it.Step, func(ctx context.Context) (any, error) {
+		if it.ResultBytes > 0 {
+			return strings.Repeat("x", it.ResultBytes), run(ctx)
+		}
+		return it.Value, run(ctx)
+	})
+}
+
+func (w *worker) handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error) {
 	tell(event{
 		"event": "started", "queue": job.Queue, "id": job.ID, "entryId": job.EntryID, "delivery": job.Delivery,
 		"tenant": job.Tenant, "data": job.Data, "traceparent": ctx.Value(trace{}),
@@ -425,12 +536,23 @@ func handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error)
 		Fail, Reject                                   *string
 		Progress, Result                               json.RawMessage
 		BadResult                                      bool
+		Plan                                           []item
 	}
 	_ = json.Unmarshal(job.Data, &wish) // only an object has wishes
 	if wish.Progress != nil {
 		check(job.Progress(wish.Progress))
 	}
-	time.Sleep(ms(wish.BlockMs + wish.HangMs))
+	time.Sleep(ms(wish.BlockMs))
+	values := []any{}
+	for _, it := range wish.Plan {
+		w.planned.Store(job.ID, job)
+		value, err := w.follow(ctx, job, it)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+	time.Sleep(ms(wish.HangMs))
 	select {
 	case <-time.After(ms(wish.SleepMs)):
 	case <-ctx.Done():
@@ -456,6 +578,8 @@ func handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error)
 		return strings.Repeat("x", wish.ResultBytes), nil
 	case wish.BadResult:
 		return math.NaN(), nil
+	case wish.Plan != nil && wish.Result == nil:
+		return values, nil
 	}
 	return wish.Result, nil
 }
