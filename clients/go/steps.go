@@ -14,8 +14,8 @@ import (
 	"slotcast/internal/testjob"
 )
 
-// ErrParked means that the job has to wait, which it does without a worker. Return it from the handler, which runs again
-// from its first line when the wait is over. The job is parked even if the handler returns something else.
+// ErrParked means that the job has to wait, which it does without a worker. Return it from the handler, which runs
+// again from its first line when the wait is over. The job is parked even if the handler returns something else.
 //
 // It is no failure, so [IsRetryLater] is true for it.
 var ErrParked error = parked{}
