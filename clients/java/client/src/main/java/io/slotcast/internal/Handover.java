@@ -26,5 +26,16 @@ public interface Handover {
      * @throws java.util.concurrent.CancellationException if the job is cancelled already
      */
     @Nullable Object handleHere(Callable<@Nullable Object> handler) throws Exception;
+
+    /** Whether the job parks, however its handler ends. */
+    boolean isParked();
+
+    /** Sets what runs around the function of each later step. */
+    void aroundSteps(Around around);
+  }
+
+  /** Code that runs around other code, on the same thread. */
+  interface Around {
+    <E extends Throwable> @Nullable Object run(Work<E> work) throws E;
   }
 }

@@ -7,7 +7,8 @@ import java.util.Optional;
 /**
  * A job that the queue has.
  *
- * @param entryId as from {@link JobQueue#add}. After {@link JobQueue#addInTransaction}, it is the job's id
+ * @param entryId as from {@link JobQueue#add}. After {@link JobQueue#addInTransaction}, it is the job's id. For
+ *     a child it is its id too, but is empty until the parent has got the outcomes
  * @param duplicate the queue remembers its id, and the entry is that of the first job
  */
 public record AddedJob(String entryId, boolean duplicate) {

@@ -8,6 +8,7 @@ import io.slotcast.internal.Handover;
 import io.slotcast.internal.Log;
 import io.slotcast.internal.LogContext;
 import io.slotcast.internal.Thrown;
+import java.lang.reflect.Type;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,9 +27,11 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
+import slotcast.v1.Work.CellAnswer;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.JobStart;
 import slotcast.v1.Work.LeasedJob;
+import slotcast.v1.Work.SignalWait;
 
 /** One delivery of a job to a worker: runs the handler, and turns its end into an outcome. */
 final class Attempt<T> implements Job<T>, Handover.Attempt {
@@ -48,6 +51,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
     /** It has progress to take, and had none before. */
     void progressed(Attempt<?> attempt);
+
+    void ask(Attempt<?> attempt, CellQuestions.Question question);
 
     /** Runs the user's code, which must not hold up the worker's thread. */
     void spawn(Runnable task);
@@ -77,6 +82,9 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   /** The MDC in which the handler has failed. Middleware has removed its values by the time of the report. */
   private volatile @Nullable LogContext failedIn;
+  /** The first step or wait makes it, under the lock of `threads`. */
+  private volatile @Nullable Journal journal;
+  private volatile Handover.@Nullable Around aroundSteps;
 
   // These fields are guarded by `threads`, which no user can lock.
   /** The threads that run the handler now. A cancellation interrupts them. */
@@ -85,6 +93,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   /** The future that the handler has returned. */
   private @Nullable Future<?> awaited;
   private boolean isAbandoned;
+  private boolean hasEnded;
 
   Attempt(LeasedJob job, Task<T> task, Host host) {
     this(job, null, 0, task, host);
@@ -172,6 +181,78 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   @Override
+  public <R, E extends Exception> R step(String name, Type resultType, StepFunction<R, E> function) throws E {
+    Objects.requireNonNull(function, "function");
+    Handover.Around around = aroundSteps;
+    StepFunction<?, E> wrapped = around == null ? function : () -> around.<E>run(function::run);
+    return journal().<R, E>step(name, task.json().typeOf(resultType), wrapped);
+  }
+
+  @Override
+  public void sleep(String name, Duration time) {
+    Journal own = journal();
+    own.call(name, request -> own.ask(request.setSleep(Values.wire(time))));
+  }
+
+  @Override
+  public boolean waitFor(String name, Duration timeout) {
+    return signal(name, SignalWait.newBuilder().setTimeout(Values.wire(timeout))).hasValue();
+  }
+
+  @Override
+  public <V> V waitFor(String name, Type type) {
+    JavaType valueType = task.json().typeOf(type);
+    return task.json().readSignal(name, signal(name, SignalWait.newBuilder()).getValue(), valueType);
+  }
+
+  @Override
+  public <V> Optional<V> waitFor(String name, Type type, Duration timeout) {
+    JavaType valueType = task.json().typeOf(type);
+    CellAnswer answer = signal(name, SignalWait.newBuilder().setTimeout(Values.wire(timeout)));
+    if (!answer.hasValue()) return Optional.empty();
+    V value = task.json().readSignal(name, answer.getValue(), valueType);
+    if (value == null) throw new DataException("the value of the signal " + name + " is null", null);
+    return Optional.of(value);
+  }
+
+  private CellAnswer signal(String name, SignalWait.Builder wait) {
+    Journal own = journal();
+    return own.call(name, request -> own.ask(request.setSignal(wait)));
+  }
+
+  @Override
+  public <R> List<R> children(String name, Children<?> children, Type resultType) {
+    var call = new ChildrenCall(this, journal(), task, children, task.json().typeOf(resultType));
+    return journal().<List<R>, RuntimeException>call(name, call::run);
+  }
+
+  private Journal journal() {
+    synchronized (threads) {
+      if (journal == null) {
+        journal = new Journal(this, host, task.json());
+        if (hasEnded) journal.close();
+      }
+      return journal;
+    }
+  }
+
+  @Override
+  public boolean isParked() {
+    return journal != null && journal.isParked();
+  }
+
+  /** A call that another thread still makes may yet park the job. */
+  private boolean endsParked() {
+    if (journal != null) journal.awaitCalls();
+    return isParked();
+  }
+
+  @Override
+  public void aroundSteps(Handover.Around around) {
+    aroundSteps = around;
+  }
+
+  @Override
   public boolean isCancelled() {
     return cancellation != null;
   }
@@ -212,7 +293,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     cancelActions.forEach(host::spawn);
   }
 
-  private String whyCancelled() {
+  String whyCancelled() {
     return this + " is cancelled, because " + switch (cancellation) {
       case "timeout" -> "it has reached its time limit";
       case "removed" -> "it was removed";
@@ -268,16 +349,22 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
       LOG.error("The {} becomes a dead letter: its data does not fit {}", this, task.type().toCanonical());
       return rejected(e);
     }
-    Object result;
+    Object result = null;
+    Throwable error = null;
     try {
       result = handle();
     } catch (Throwable e) {
-      return isCancelled() ? released(Duration.ZERO) : outcomeOf(Thrown.unwrap(e));
-    } finally {
-      if (job.hasTimeout()) endedAt = System.nanoTime();
+      error = e;
     }
+    synchronized (threads) {
+      hasEnded = true;
+    }
+    JobOutcome parked = journal == null ? null : journal.close();
+    if (job.hasTimeout()) endedAt = System.nanoTime();
     // A cancelled handler may have returned with its work undone.
-    return isCancelled() ? released(Duration.ZERO) : done(result);
+    if (isCancelled()) return released(Duration.ZERO);
+    if (parked != null) return parked;
+    return error == null ? done(result) : outcomeOf(Thrown.unwrap(error));
   }
 
   private @Nullable Object handle() throws Exception {
@@ -315,12 +402,12 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     return result;
   }
 
-  /** Shows middleware what becomes of the job: the value or the error of a future, or else the cancellation. */
+  /** Shows middleware what becomes of the job: the value or the error of a future, parking or the cancellation. */
   private @Nullable Object innermost(Callable<@Nullable Object> handler) throws Exception {
     Throwable error = null;
     try {
       Object result = valueOf(handler.call());
-      if (!isCancelled()) return result;
+      if (!endsParked() && !isCancelled()) return result;
     } catch (Throwable thrown) {
       error = Thrown.unwrap(thrown);
       failedIn = LogContext.current();
@@ -328,6 +415,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
       Duration delay = error instanceof RetryLaterException ? null : Verdict.of(error).delay();
       if (delay != null) error = new RetryLaterException(delay);
     }
+    if (endsParked()) error = journal.parking();
     if (isCancelled()) error = new CancellationException(whyCancelled()).initCause(error);
     if (error instanceof Error fatal) throw fatal;
     throw error instanceof Exception exception ? exception : new CompletionException(error);

@@ -40,6 +40,7 @@ final class HeldJobs {
     }
   }
 
+  final CellQuestions questions = new CellQuestions();
   private final Map<String, Attempt<?>> byToken = new LinkedHashMap<>();
   private final Map<String, Series> byPattern = new HashMap<>();
   private final Deque<Attempt<?>> unsent = new ArrayDeque<>();
@@ -108,7 +109,14 @@ final class HeldJobs {
 
   void cancel(String token, String reason) {
     Attempt<?> attempt = find(token);
-    if (attempt != null && attempt.outcome == null) attempt.cancel(reason);
+    if (attempt == null || attempt.outcome != null) return;
+    attempt.cancel(reason);
+    questions.end(attempt);
+  }
+
+  void ask(Attempt<?> attempt, CellQuestions.Question question) {
+    if (attempt.isCancelled()) question.answer.complete(null);
+    else questions.add(question);
   }
 
   private static boolean hasEnded(@Nullable Attempt<?> attempt) {
@@ -144,6 +152,7 @@ final class HeldJobs {
     for (Attempt<?> attempt : all()) {
       if (attempt.outcome != null) continue;
       attempt.abandon(reason);
+      questions.end(attempt);
       finish(attempt, Attempt.released(Duration.ZERO));
     }
   }
@@ -152,6 +161,7 @@ final class HeldJobs {
   void resume(WorkOpen.Builder open) {
     unsent.clear();
     unsentStarts.clear();
+    questions.resume();
     for (Attempt<?> attempt : all()) {
       open.addHeld(attempt.token());
       if (attempt.outcome != null) unsent.add(attempt);

@@ -221,7 +221,7 @@ public final class JobGroup<T> {
   }
 
   /** The entries of dead jobs differ from group to group, so another group's entry could name another job. */
-  private JobSelector select(JobStatus<?> job) {
+  JobSelector select(JobStatus<?> job) {
     if (!job.group().equals(name)) {
       throw new IllegalArgumentException("the job was listed by the group " + job.group() + ", and not by " + name);
     }

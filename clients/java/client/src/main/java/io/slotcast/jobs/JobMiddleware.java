@@ -25,7 +25,8 @@ public interface JobMiddleware {
    * Runs in the handler's thread, for each attempt. What it returns or throws counts as the handler's.
    *
    * @param next runs the handler, and waits for its future. If the job is cancelled meanwhile, it throws a
-   *     {@link java.util.concurrent.CancellationException} that tells why
+   *     {@link java.util.concurrent.CancellationException} that tells why. If the job parks, it throws a
+   *     {@link ParkedException}, which is no failure
    */
   default @Nullable Object handle(Job<?> job, Callable<@Nullable Object> next) throws Exception {
     return next.call();

@@ -12,6 +12,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -31,6 +32,7 @@ import slotcast.v1.JobServiceOuterClass.JobServiceDescribeResponse;
 import slotcast.v1.JobServiceOuterClass.JobServiceListRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceLocateRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceSeekRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceSignalRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceWaitRequest;
 import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
 
@@ -109,6 +111,33 @@ public final class JobQueue<T> {
   public String addInTransaction(Connection connection, T data, AddOptions options) throws SQLException {
     var job = options.job.toBuilder().setData(jobs.json.writeData(data, dataType));
     return Outbox.add(connection, this, data, job);
+  }
+
+  public void signalInTransaction(Connection connection, String id, String name) throws SQLException {
+    signalInTransaction(connection, id, name, null);
+  }
+
+  /**
+   * Inserts a {@linkplain #signal signal} into the outbox. The relay sends it after the commit, and after the earlier
+   * rows of that job. It throws what {@code addInTransaction} throws, and never calls the cluster.
+   */
+  public void signalInTransaction(Connection connection, String id, String name, @Nullable Object value)
+      throws SQLException {
+    signalInTransaction(connection, id, "", name, value);
+  }
+
+  public void signalInTransaction(Connection connection, String id, String tenant, String name, @Nullable Object value)
+      throws SQLException {
+    Outbox.signal(connection, this, id, tenant, name, value);
+  }
+
+  /** Like {@code signalInTransaction}, but the relay {@linkplain #remove(String) removes} the job. */
+  public void removeInTransaction(Connection connection, String id) throws SQLException {
+    removeInTransaction(connection, id, "");
+  }
+
+  public void removeInTransaction(Connection connection, String id, String tenant) throws SQLException {
+    Outbox.remove(connection, this, id, tenant);
   }
 
   public CompletableFuture<String> addAsync(T data) {
@@ -341,6 +370,51 @@ public final class JobQueue<T> {
   /** Removes a job that {@link #addOne} or {@link #addMany} has returned. */
   public boolean remove(AddedJob job) {
     return workers.remove(Cluster.await(workers.select(KnownJob.of(job))), false);
+  }
+
+  /** Sends a signal without a value, which the handler gets as {@code true}. */
+  public SignalOutcome signal(String id, String name) {
+    return signal(id, name, null);
+  }
+
+  /**
+   * Gives a job the value that it waits for, or will wait for, with {@link Job#waitFor}. It is safe to repeat. Null
+   * stands for no value.
+   *
+   * @throws io.slotcast.ReplyException with the reason NO_SUCH_JOB if the job is unknown or done
+   */
+  public SignalOutcome signal(String id, String name, @Nullable Object value) {
+    return signal(id, "", name, value);
+  }
+
+  public SignalOutcome signal(String id, String tenant, String name, @Nullable Object value) {
+    return send(JobGroup.byId(id, jobs.requireTenant(tenant)), name, value);
+  }
+
+  public SignalOutcome signal(AddedJob job, String name) {
+    return signal(job, name, null);
+  }
+
+  /** Signals a job that {@link #addOne} or {@link #addMany} has returned. */
+  public SignalOutcome signal(AddedJob job, String name, @Nullable Object value) {
+    return send(Cluster.await(workers.select(KnownJob.of(job))), name, value);
+  }
+
+  /** Signals a listed job, which needs no id. */
+  public SignalOutcome signal(JobStatus<?> job, String name, @Nullable Object value) {
+    return send(workers.select(job), name, value);
+  }
+
+  private SignalOutcome send(JobSelector job, String name, @Nullable Object value) {
+    var request = JobServiceSignalRequest.newBuilder().setQueue(name()).setJob(job);
+    request.setName(Values.nameOrEmpty("the name of the signal", name));
+    request.setValue(jobs.json.writeSignal(value, Integer.MAX_VALUE));
+    if (request.getValue().size() > Values.MESSAGE_BYTES_MAX) {
+      throw new IllegalArgumentException("the signal has " + request.getValue().size() + " bytes, and may have 1 MiB");
+    }
+    jobs.requireVersion(Jobs.JOURNAL_VERSION, "a signal");
+    String outcome = call(JobServiceGrpc.getSignalMethod(), request.build(), Safety.REPEATABLE).getOutcome();
+    return SignalOutcome.valueOf(outcome.toUpperCase(Locale.ROOT));
   }
 
   /** Lets the dead or the delayed jobs that fit the filter run now, and tells how many. */

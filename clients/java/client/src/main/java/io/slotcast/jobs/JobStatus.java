@@ -116,6 +116,22 @@ public final class JobStatus<T> {
     return Values.instant(job.getEndTime());
   }
 
+  /** The name of what a parked job waits for. Such a job is delayed. */
+  public Optional<String> waitsFor() {
+    return Values.text(job.getWaitsFor());
+  }
+
+  /** Its steps, sleeps, signals and children, oldest first. Only {@code get} has them, until the job is done. */
+  public List<JobCell> cells() {
+    return job.getCellsList().stream().map(cell -> new JobCell(cell, json)).toList();
+  }
+
+  /** The job that has started this one as its child. It is empty once the child's entry is deleted. */
+  public Optional<JobParent> parent() {
+    var parent = job.getParent();
+    return job.hasParent() ? Optional.of(new JobParent(parent.getQueue(), parent.getId())) : Optional.empty();
+  }
+
   /** The name of a schedule. */
   public Optional<String> schedule() {
     return Values.text(job.getSchedule());

@@ -23,6 +23,7 @@ import slotcast.v1.Work.WorkOpen;
 /** The queues and workers of a client. */
 public final class Jobs {
   static final int TENANTS_VERSION = 16;
+  static final int JOURNAL_VERSION = 16;
   private static final Log LOG = new Log(Jobs.class);
   private static final int HINTS_MAX = 1000;
 

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Gives each value to the version of Jackson that its type was written for, and words the errors. */
 final class Json {
+  private static final ByteString NO_SIGNAL_VALUE = ByteString.copyFromUtf8("true");
+
   private final Mappers mappers;
   private final Jackson2Codec jackson2;
   /** It is made at its first use, because Jackson 3 is optional, and its mapper may be a bean that needs the client. */
@@ -43,10 +45,23 @@ final class Json {
     if (data == null && !takesNull(type)) {
       throw new IllegalArgumentException("the data is null");
     }
+    return write("the data", data, type);
+  }
+
+  ByteString write(String what, @Nullable Object value, JavaType type) {
     // Only the declared type knows what a generic value holds, and only its class knows all of its properties.
-    boolean isGeneric = data != null && type.hasGenericTypes();
-    JavaType exact = isGeneric ? jackson2.specialize(type, data.getClass()) : null;
-    return write("the data", data, exact, JacksonNeeds.of(type));
+    boolean isGeneric = value != null && type.hasGenericTypes();
+    JavaType exact = isGeneric ? jackson2.specialize(type, value.getClass()) : null;
+    return write(what, value, exact, JacksonNeeds.of(type));
+  }
+
+  /** A signal without a value is sent as true, so that a handler in any language can tell it from a timeout. */
+  ByteString writeSignal(@Nullable Object value, int bytesMax) {
+    return value == null ? NO_SIGNAL_VALUE : write("the value of the signal", value, bytesMax);
+  }
+
+  <V> @Nullable V readSignal(String name, ByteString value, JavaType type) {
+    return read("the value of the signal " + name, value.isEmpty() ? NO_SIGNAL_VALUE : value, type);
   }
 
   ByteString write(String what, @Nullable Object value, int bytesMax) {

@@ -1,4 +1,4 @@
-// Writes a job into the outbox table, within a transaction of the caller's database.
+// Writes a job, a signal or a removal into the outbox table, within a transaction of the caller's database.
 
 package io.slotcast.jobs;
 
@@ -10,6 +10,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -22,6 +23,8 @@ final class Outbox {
   /** The user's mapper could rename or sort the options. */
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int INTERVAL_MS_MIN = 100;
+  private static final int SIGNAL_NAME_BYTES_MAX = 256;
+  private static final int SIGNAL_BYTES_MAX = 1 << 20;
   private static final Instant YEAR_10000 = Instant.parse("+10000-01-01T00:00:00Z");
   private static final Pattern HASH_TAG = Pattern.compile("[^{]*\\{[^}]+}");
 
@@ -29,17 +32,14 @@ final class Outbox {
 
   static String add(Connection connection, JobQueue<?> queue, @Nullable Object data, JobOuterClass.NewJob.Builder job)
       throws SQLException {
-    if (connection.getAutoCommit()) {
-      throw new IllegalStateException("addInTransaction needs a transaction, but the connection is in auto-commit "
-          + "mode: call setAutoCommit(false), or in Spring use @Transactional");
-    }
+    requireTransaction(connection, "addInTransaction");
     String id = Values.text(job.getId()).orElseGet(() -> AddOptions.makeUpId(job));
     if (!job.hasEvery()) job.setId(id);
     var outgoing = new OutgoingJob(queue.jobs.cluster.server, queue.name(), data, job.build());
     var chain = new AddChain(queue.jobs.middleware, outgoing);
     JobOuterClass.NewJob sealed = chain.prepare();
     try {
-      insert(connection, queue, id, sealed);
+      insert(connection, queue, id, sealed, optionsOf(queue.queue, sealed));
     } catch (SQLException | RuntimeException | Error error) {
       chain.settle(null, error);
       throw error;
@@ -48,8 +48,36 @@ final class Outbox {
     return id;
   }
 
-  private static void insert(Connection connection, JobQueue<?> queue, String id, JobOuterClass.NewJob job)
-      throws SQLException {
+  static void signal(Connection connection, JobQueue<?> queue, String id, String tenant, String name,
+      @Nullable Object value) throws SQLException {
+    requireTransaction(connection, "signalInTransaction");
+    int nameBytes = Values.name("the name of the signal", name).getBytes(StandardCharsets.UTF_8).length;
+    require(nameBytes <= SIGNAL_NAME_BYTES_MAX, "the name of a signal has at most " + SIGNAL_NAME_BYTES_MAX + " bytes");
+    act(connection, queue, id, tenant, Map.of("signal", name), queue.jobs.json.writeSignal(value, SIGNAL_BYTES_MAX));
+  }
+
+  static void remove(Connection connection, JobQueue<?> queue, String id, String tenant) throws SQLException {
+    requireTransaction(connection, "removeInTransaction");
+    act(connection, queue, id, tenant, Map.of("remove", true), ByteString.copyFromUtf8("null"));
+  }
+
+  /** Inserts a row that acts on a job, and adds none. */
+  private static void act(Connection connection, JobQueue<?> queue, String id, String tenant,
+      Map<String, Object> action, ByteString data) throws SQLException {
+    var job = JobOuterClass.NewJob.newBuilder().setData(data).setTenant(Values.nameOrEmpty("the tenant", tenant));
+    var options = new LinkedHashMap<>(action);
+    options.putAll(optionsOf(queue.queue.toBuilder().clearRemember().build(), job.build()));
+    insert(connection, queue, Values.name("the id", id), job.build(), options);
+  }
+
+  private static void requireTransaction(Connection connection, String method) throws SQLException {
+    if (!connection.getAutoCommit()) return;
+    throw new IllegalStateException(method + " needs a transaction, but the connection is in auto-commit "
+        + "mode: call setAutoCommit(false), or in Spring use @Transactional");
+  }
+
+  private static void insert(Connection connection, JobQueue<?> queue, String id, JobOuterClass.NewJob job,
+      Map<String, Object> options) throws SQLException {
     require((queue.name() + id + job.getOrder()).indexOf(0) < 0,
         "the name of the queue, the id or the order has a NUL, which PostgreSQL cannot store");
     require(isJson(job.getData()), "the data has a raw value that is not JSON");
@@ -59,7 +87,6 @@ final class Outbox {
     require(at.isBefore(YEAR_10000), "the time of arrival must be before the year 10000");
     String runAt = job.hasAt() ? at.toString() : "";
     var texts = new ArrayList<>(List.of(queue.name(), job.getData().toStringUtf8(), id, job.getOrder(), runAt));
-    Map<String, Object> options = optionsOf(queue.queue, job);
     if (!options.isEmpty()) texts.add(JSON.valueToTree(options).toString());
     long size = texts.stream().mapToLong(text -> text.getBytes(StandardCharsets.UTF_8).length).sum();
     require(size <= AddOptions.VALUE_BYTES_MAX, "the job's row has " + size + " bytes, and the limit is 16 MiB");

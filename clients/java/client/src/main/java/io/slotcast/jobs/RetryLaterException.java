@@ -7,7 +7,7 @@ import java.util.Collections;
 import java.util.List;
 
 /** A handler throws this to run its job again later. The attempt does not count. */
-public final class RetryLaterException extends RuntimeException {
+public sealed class RetryLaterException extends RuntimeException permits ParkedException {
   private static final long serialVersionUID = 1;
   private static final Duration DELAY_MAX = Duration.ofDays(100 * 365);
 
@@ -19,7 +19,12 @@ public final class RetryLaterException extends RuntimeException {
     this.delay = delay.isNegative() ? Duration.ZERO : Collections.min(List.of(delay, DELAY_MAX));
   }
 
-  /** How long the job waits. */
+  RetryLaterException(String message) {
+    super(message, null, false, false);
+    delay = Duration.ZERO;
+  }
+
+  /** How long the job waits. It is zero for a parked job, whose time only the broker knows. */
   public Duration delay() {
     return delay;
   }

@@ -64,7 +64,7 @@ final class Spans implements JobMiddleware {
     try (scope) {
       next.get().whenComplete((added, error) -> {
         if (error != null) fail(span, error);
-        else if (id.isEmpty()) span.setAttribute(MESSAGE_ID, added.entryId());
+        else if (id.isEmpty() && !added.entryId().isEmpty()) span.setAttribute(MESSAGE_ID, added.entryId());
         span.end();
       });
     }

@@ -19,7 +19,7 @@ import slotcast.v1.Stream.Field;
 /** Converts times and texts to and from messages. The broker checks their ranges. */
 final class Values {
   /** With more, gRPC would break the call before a node could name its limit. */
-  private static final int MESSAGE_BYTES_MAX = 30 << 20;
+  static final int MESSAGE_BYTES_MAX = 30 << 20;
   /** This is 99 years. A node takes all shorter durations, and all earlier times. */
   static final long USUAL_SECONDS_MAX = 99L * 365 * 24 * 3600;
 

@@ -86,6 +86,8 @@ final class WorkCall {
     private int frames;
     private boolean isPinged;
     private boolean isDraining;
+    /** The node's first frame tells this. */
+    private @Nullable Boolean servesCells;
 
     Link(Node node, boolean drains) {
       this.node = node;
@@ -101,6 +103,7 @@ final class WorkCall {
     @Override
     public void onMessage(JobServiceWorkResponse frame) {
       if (link != this) return;
+      if (servesCells == null) servesCells = frame.getServesCells();
       frames = (frames + 1) % FRAMES_ASKED;
       if (frames == 0) call.request(FRAMES_ASKED);
       if (frame.hasPing()) {
@@ -132,6 +135,11 @@ final class WorkCall {
     void flush(boolean drains) {
       while ((isPinged || drains != isDraining || held.hasNews()) && call.isReady()) {
         send(JobServiceWorkRequest.newBuilder(), drains);
+      }
+      if (servesCells == null) return;
+      if (!servesCells) held.questions.refuseUnsent();
+      while (held.questions.hasUnsent() && call.isReady()) {
+        call.sendMessage(held.questions.nextFrame().setDrain(isDraining).build());
       }
     }
 

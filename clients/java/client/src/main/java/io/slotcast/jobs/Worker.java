@@ -71,7 +71,7 @@ public final class Worker implements AutoCloseable {
     this.cluster = cluster;
     this.tasks = tasks;
     open.setWorker(PROCESS + "-" + UUID.randomUUID().toString().substring(0, 8)).setReportsStarts(true);
-    open.setTakesSeries(true).setTakesFullSeries(true);
+    open.setTakesSeries(true).setTakesFullSeries(true).setTakesCells(true);
     call = new WorkCall(cluster, open, held, this::post, this::take);
   }
 
@@ -183,6 +183,7 @@ public final class Worker implements AutoCloseable {
     frame.getConfirmedList().forEach(held::confirm);
     frame.getConfirmedSeriesList().forEach(held::confirm);
     frame.getCancelledList().forEach(each -> held.cancel(each.getToken(), each.getReason()));
+    frame.getCellsList().forEach(held.questions::take);
     if (frame.getReady()) ready.complete(null);
     for (LeasedJob job : frame.getJobsList()) {
       Attempt.Task<?> task = tasks.get(job.getQueue());
@@ -297,6 +298,11 @@ public final class Worker implements AutoCloseable {
     @Override
     public void progressed(Attempt<?> attempt) {
       cluster.after(PROGRESS_DELAY_MS, () -> post(() -> takeProgress(attempt)));
+    }
+
+    @Override
+    public void ask(Attempt<?> attempt, CellQuestions.Question question) {
+      post(() -> held.ask(attempt, question));
     }
 
     @Override

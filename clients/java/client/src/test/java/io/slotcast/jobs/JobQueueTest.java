@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
+import io.slotcast.Expect;
 import io.slotcast.FakeNode;
 import io.slotcast.ReplyException;
 import io.slotcast.Slotcast;
@@ -132,6 +133,31 @@ class JobQueueTest {
     queue.addInTransaction(db, "a", of("acme").build());
     assertEquals("{\"tenant\":\"acme\"}", values.get(11));
     assertThrows(IllegalArgumentException.class, () -> queue.addInTransaction(db, "a", of("é".repeat(33)).build()));
+  }
+
+  @Test
+  void aRowOfTheOutboxCanSignalOrRemoveAJob() throws SQLException {
+    var values = new ArrayList<Object>();
+    var statement = proxyOf(PreparedStatement.class, (self, method, args) -> {
+      if (method.getName().equals("setString")) values.add(args[1]);
+      return 1;
+    });
+    var db = proxyOf(Connection.class, (self, method, args) -> args == null ? false : statement);
+    var options = QueueOptions.builder().partitions(4).rememberIds(Duration.ofHours(1)).build();
+    var wide = client.queue("wide", String.class, options);
+    queue.signalInTransaction(db, "x", "go");
+    wide.signalInTransaction(db, "x", "acme", "go", List.of(1));
+    queue.removeInTransaction(db, "x", "acme");
+    Expect.refuses("256 bytes", () -> queue.signalInTransaction(db, "x", "é".repeat(129)));
+    Expect.refuses("1048576", () -> queue.signalInTransaction(db, "x", "go", "x".repeat(1 << 20)));
+    Expect.refuses("the id is empty", () -> queue.removeInTransaction(db, ""));
+    var autoCommit = proxyOf(Connection.class, (self, method, args) -> true);
+    assertThrows(IllegalStateException.class, () -> queue.signalInTransaction(autoCommit, "x", "go"));
+    assertThrows(IllegalStateException.class, () -> queue.removeInTransaction(autoCommit, "x"));
+    assertEquals(Arrays.asList(
+        "mail", "true", "x", null, null, "{\"signal\":\"go\"}",
+        "wide", "[1]", "x", null, null, "{\"signal\":\"go\",\"tenant\":\"acme\",\"partitions\":4}",
+        "mail", "null", "x", null, null, "{\"remove\":true,\"tenant\":\"acme\"}"), values);
   }
 
   @Test

@@ -7,7 +7,13 @@ import static io.slotcast.Expect.refuses;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
+import io.slotcast.jobs.ChildOutcome;
+import io.slotcast.jobs.Children;
+import io.slotcast.jobs.ChildrenFailedException;
+import io.slotcast.jobs.Job;
 import io.slotcast.jobs.JobHandler;
+import io.slotcast.jobs.ParkedException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -40,6 +46,38 @@ class TestJobTest {
     var job = TestJob.of(50);
     handler.handle(job);
     assertEquals(Arrays.asList(50, null), job.reportedProgress());
+  }
+
+  private static String report(Job<String> job) {
+    int count = job.step("count", Integer.class, () -> job.data().length());
+    List<Integer> rows = job.children("parts", Children.<Integer>in("parts").add(count).add(0), Integer.class);
+    job.sleep("cool off", Duration.ofDays(1));
+    String by = job.waitFor("approval", String.class, Duration.ofDays(3)).orElse("nobody");
+    job.waitFor("go");
+    return rows + " by " + by;
+  }
+
+  @Test
+  void itTakesSignalsAndResultsFromTheTestAndRecordsTheCalls() {
+    var job = TestJob.of("abc").withChildResults("parts", List.of(5, 6)).withSignal("go");
+    assertEquals("[5, 6] by nobody", report(job));
+    assertEquals("[5, 6] by ann", report(job.withSignal("approval", "ann")));
+    assertEquals(Map.of("count", 3), job.steps());
+    assertEquals(Map.of("cool off", Duration.ofDays(1)), job.sleeps());
+    assertEquals(Map.of("approval", Optional.of(Duration.ofDays(3)), "go", Optional.empty()), job.waits());
+    assertEquals(3, job.startedChildren().get("parts").jobs().get(0).data());
+  }
+
+  @Test
+  void itParksWithoutAnAnswerAndLetsChildrenFail() {
+    var job = TestJob.of("abc");
+    fails(ParkedException.class, "waits for parts", () -> report(job));
+    fails(ParkedException.class, "waits for go", () -> report(job.withChildResults("parts", List.of(5, 6))));
+    fails(IllegalStateException.class, "has given 1", () -> report(job.withChildResults("parts", List.of(5))));
+    var outcomes = List.of(new ChildOutcome(ChildOutcome.State.DONE, 5, "", "a"),
+        new ChildOutcome(ChildOutcome.State.DEAD, null, "no paper", "b"));
+    job.withChildOutcomes("parts", outcomes);
+    assertEquals(outcomes, fails(ChildrenFailedException.class, "no paper", () -> report(job)).outcomes());
   }
 
   @Test

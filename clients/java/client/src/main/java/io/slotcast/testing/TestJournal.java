@@ -1,0 +1,59 @@
+// What a test gives to the waits of a handler, and what that handler has asked for.
+
+package io.slotcast.testing;
+
+import io.slotcast.jobs.ChildOutcome;
+import io.slotcast.jobs.Children;
+import io.slotcast.jobs.ChildrenFailedException;
+import io.slotcast.jobs.ParkedException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** The journal of a {@link TestJob}. Any thread may use it. */
+final class TestJournal {
+  final Map<String, Object> signals = newMap();
+  final Map<String, List<ChildOutcome>> outcomes = newMap();
+  final Map<String, @Nullable Object> steps = newMap();
+  final Map<String, Duration> sleeps = newMap();
+  final Map<String, Optional<Duration>> waits = newMap();
+  final Map<String, Children<?>> children = newMap();
+
+  private static <V> Map<String, V> newMap() {
+    return Collections.synchronizedMap(new LinkedHashMap<>());
+  }
+
+  static <V> Map<String, V> copyOf(Map<String, V> map) {
+    synchronized (map) {
+      return Collections.unmodifiableMap(new LinkedHashMap<>(map));
+    }
+  }
+
+  @SuppressWarnings("unchecked")
+  <V> Optional<V> waitFor(String name, @Nullable Duration timeout) {
+    waits.put(name, Optional.ofNullable(timeout));
+    var value = (V) signals.get(name);
+    if (value == null && timeout == null) throw new ParkedException(name);
+    return Optional.ofNullable(value);
+  }
+
+  @SuppressWarnings("unchecked")
+  <R> List<R> children(String name, Children<?> started) {
+    children.put(name, started);
+    int count = started.jobs().size();
+    List<ChildOutcome> given = outcomes.getOrDefault(name, count == 0 ? List.of() : null);
+    if (given == null) throw new ParkedException(name);
+    if (given.size() != count) {
+      throw new IllegalStateException(name + " has " + count + " children, but the test has given " + given.size());
+    }
+    List<String> errors =
+        given.stream().filter(each -> each.state() != ChildOutcome.State.DONE).map(ChildOutcome::error).toList();
+    if (errors.isEmpty()) return given.stream().map(each -> (R) each.result()).toList();
+    throw new ChildrenFailedException(
+        errors.size() + " of " + count + " children of " + name + " have failed: " + String.join("; ", errors), given);
+  }
+}
