@@ -11,6 +11,7 @@ import io.slotcast.Slotcast;
 import io.slotcast.jobs.AddOptions;
 import io.slotcast.jobs.Job;
 import io.slotcast.jobs.NewJob;
+import io.slotcast.jobs.ParkedException;
 import io.slotcast.spring.SlotcastAutoConfiguration;
 import io.slotcast.spring.SlotcastWorker;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -46,6 +48,7 @@ import org.springframework.transaction.annotation.Transactional;
 public class Bank {
   static final DataSource DATABASE = new DriverManagerDataSource("jdbc:h2:mem:bank;DB_CLOSE_DELAY=-1");
   private static final JdbcTemplate SQL = new JdbcTemplate(DATABASE);
+  private static final List<String> WAITING = List.of("waits", "waitsAsync");
   private static final List<String> EVENTS = new CopyOnWriteArrayList<>();
 
   @Bean
@@ -155,6 +158,41 @@ public class Bank {
     }
   }
 
+  /** The job fails once after its first step, and parks twice. It catches the second of these. */
+  static void approve(Job<String> job) throws Exception {
+    Consumer<String> note = step -> SQL.update("insert into ledger(job, step) values (?, ?)", job.id(), step);
+    job.step("reserve", () -> note.accept("reserve"));
+    note.accept("outside");
+    job.step("book", () -> {
+      note.accept("book");
+      if (job.delivery() == 1) throw new IOException("the line is down");
+    });
+    job.sleep("nap", Duration.ofMillis(200));
+    try {
+      job.waitFor("approval");
+    } catch (ParkedException parked) {
+      return;
+    }
+    note.accept("approved");
+  }
+
+  @Component
+  static class Waiting {
+    @SlotcastWorker("waits")
+    @Transactional(noRollbackFor = RuntimeException.class)
+    void plain(Job<String> job) throws Exception {
+      approve(job);
+    }
+
+    @SlotcastWorker("waitsAsync")
+    @Async
+    @Transactional
+    CompletableFuture<?> async(Job<String> job) throws Exception {
+      approve(job);
+      return CompletableFuture.completedFuture(null);
+    }
+  }
+
   @Component
   static class Others {
     @SlotcastWorker(value = "ordered", concurrency = "2", lease = "5s")
@@ -198,7 +236,9 @@ public class Bank {
       var kept = AddOptions.builder().keepResult(true);
       var added =
           queued.addMany(IntStream.range(0, 20).mapToObj(n -> new NewJob<>(n, kept.id("j" + n).build())).toList());
+      for (String name : WAITING) client.queue(name, String.class).add("", AddOptions.builder().id(name).build());
       transfers(client);
+      approvals(client);
       for (var job : added) same(1, queued.await(job, Integer.class, WAIT));
       ordered(client);
       same(1, client.queue("t", Integer.class).run(1, Integer.class, WAIT));
@@ -245,6 +285,17 @@ public class Bank {
         client.queue(queue, String.class).await(id, Void.class, WAIT);
         same(id + (id.equals("noRollbackFor throws") ? "[debit, debit, credit]" : "[debit, credit]"), id + stepsOf(id));
       }
+    }
+  }
+
+  private static void approvals(Slotcast client) {
+    for (String name : WAITING) {
+      var queue = client.queue(name, String.class);
+      until(name + " waits", () -> queue.get(name).orElseThrow().waitsFor().orElse("").equals("approval"));
+      same(List.of("reserve", "book"), stepsOf(name));
+      queue.signal(name, "approval");
+      queue.await(name, Void.class, WAIT);
+      same(List.of("reserve", "book", "outside", "approved"), stepsOf(name));
     }
   }
 

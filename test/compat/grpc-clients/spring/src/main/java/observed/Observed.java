@@ -17,6 +17,7 @@ import io.opentelemetry.sdk.trace.SpanProcessor;
 import io.opentelemetry.sdk.trace.data.SpanData;
 import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
 import io.slotcast.Slotcast;
+import io.slotcast.jobs.Children;
 import io.slotcast.jobs.Job;
 import io.slotcast.jobs.JobException;
 import io.slotcast.jobs.JobFailure;
@@ -81,6 +82,11 @@ public class Observed {
       return ENTERED.get() + Span.current().getSpanContext().getSpanId();
     }
 
+    @SlotcastWorker("observed-parent")
+    public int split(Job<Boolean> job) {
+      return job.children("c", Children.<Boolean>in("observed").add(job.data()), String.class).size();
+    }
+
     @Async
     @SlotcastWorker(value = "observed-async", maxDeliveries = "1")
     public Future<String> chargeLater(boolean fails) {
@@ -95,6 +101,7 @@ public class Observed {
       for (String name : List.of("observed", "observed-async")) {
         check(context.getBean(Slotcast.class).queue(name, Boolean.class), context.getBean(ObservationRegistry.class));
       }
+      checkChildren(context.getBean(Slotcast.class).queue("observed-parent", Boolean.class));
     }
   }
 
@@ -116,6 +123,17 @@ public class Observed {
     SpanData failed = named("process " + queue.name(), 1);
     same(StatusCode.ERROR, failed.getStatus().getStatusCode());
     same(failure.type(), failed.getAttributes().get(AttributeKey.stringKey("error.type")));
+  }
+
+  private static void checkChildren(JobQueue<Boolean> queue) {
+    SPANS.reset();
+    same(1, queue.run(false, Integer.class, WAIT));
+    SpanData parked = named("process observed-parent", 0);
+    SpanData send = named("send observed", 0);
+    same(parked.getSpanId(), send.getParentSpanId());
+    same(send.getSpanId(), named("process observed", 0).getParentSpanId());
+    same(parked.getTraceId(), named("process observed-parent", 1).getTraceId());
+    for (SpanData each : SPANS.getFinishedSpanItems()) same(StatusCode.UNSET, each.getStatus().getStatusCode());
   }
 
   private static SpanData named(String name, int index) {

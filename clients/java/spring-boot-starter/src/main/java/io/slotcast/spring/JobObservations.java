@@ -50,8 +50,11 @@ public final class JobObservations implements JobMiddleware {
     Observation.Scope scope = observation.start().openScope();
     try (scope) {
       next.get().whenComplete((added, error) -> {
-        if (error != null) fail(observation, error);
-        else if (id.isEmpty()) observation.highCardinalityKeyValue(MESSAGE_ID, added.entryId());
+        if (error != null) {
+          fail(observation, error);
+        } else if (id.isEmpty() && !added.entryId().isEmpty()) {
+          observation.highCardinalityKeyValue(MESSAGE_ID, added.entryId());
+        }
         observation.stop();
       });
     }

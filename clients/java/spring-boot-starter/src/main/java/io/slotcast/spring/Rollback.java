@@ -2,6 +2,7 @@
 
 package io.slotcast.spring;
 
+import io.slotcast.internal.Handover;
 import io.slotcast.jobs.Job;
 import java.lang.reflect.Method;
 import java.util.concurrent.CancellationException;
@@ -14,10 +15,11 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.interceptor.RuleBasedTransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
 import org.springframework.transaction.interceptor.TransactionAttribute;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Rolls back the transaction of a job that fails or is cancelled, because that job runs again. Spring would commit
- * after a checked exception, such as that of an interrupt, and after an early return.
+ * Rolls back the transaction of a job that fails, parks or is cancelled, because that job runs again. Spring would
+ * commit after a checked exception, such as that of an interrupt, and after an early return.
  */
 final class Rollback implements MethodInterceptor {
   private final TransactionAttribute rules;
@@ -41,6 +43,10 @@ final class Rollback implements MethodInterceptor {
     Job<?> job = currentJob.get();
     if (job == null) return call.proceed();
     var transaction = TransactionAspectSupport.currentTransactionStatus();
+    var attempt = (Handover.Attempt) job;
+    if (TransactionSynchronizationManager.isActualTransactionActive()) {
+      attempt.aroundSteps(new StepTransactions(job, rules));
+    }
     Throwable failure = null;
     try {
       Object result = call.proceed();
@@ -50,7 +56,8 @@ final class Rollback implements MethodInterceptor {
       failure = thrown;
       throw thrown;
     } finally {
-      if (job.isCancelled() || failure != null && !hasRuleFor(failure)) transaction.setRollbackOnly();
+      boolean runsAgain = attempt.isParked() || job.isCancelled();
+      if (runsAgain || failure != null && !hasRuleFor(failure)) transaction.setRollbackOnly();
     }
   }
 

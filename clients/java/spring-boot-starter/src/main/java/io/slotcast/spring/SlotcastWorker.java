@@ -14,8 +14,8 @@ import java.lang.annotation.Target;
  *
  * <p>Attributes may hold {@code ${placeholders}}. An empty one is omitted: see {@link io.slotcast.jobs.WorkOptions}.
  *
- * <p>If the method is {@code @Transactional}, a job that fails or is cancelled rolls back, also after a checked
- * exception.
+ * <p>If the method is {@code @Transactional}, a job that fails, parks or is cancelled rolls back, also after a checked
+ * exception. Each of its steps commits in a transaction of its own.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
