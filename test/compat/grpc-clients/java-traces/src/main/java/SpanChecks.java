@@ -49,6 +49,7 @@ public final class SpanChecks {
       givenContext(client);
       malformedContext(client);
       unfitData(client);
+      children(client);
     }
   }
 
@@ -81,6 +82,21 @@ public final class SpanChecks {
         "messaging.message.id", attributesOf(send).get("messaging.message.id"),
         "messaging.consumer.group.name", "workers", "slotcast.delivery", 1L, "error.type", "java.io.IOException"),
         attributes);
+  }
+
+  private static void children(Slotcast client) {
+    var parents = client.queue("parents", Integer.class);
+    var parts = client.queue("parts", Integer.class);
+    parents.serve(job -> job.children("c", parts, List.of(job.data()), Integer.class).get(0));
+    var result = parents.runAsync(3, Integer.class, WAIT);
+    until("the parent has parked", () -> !named("process parents").isEmpty());
+    parts.serve(job -> 2 * job.data());
+    same(6, result.join());
+    SpanData parked = named("process parents").get(0);
+    SpanData send = named("send parts").get(0);
+    same(parked.getSpanId(), send.getParentSpanId());
+    same(send.getSpanId(), named("process parts").get(0).getParentSpanId());
+    for (SpanData each : List.of(parked, send)) same(StatusCode.UNSET, each.getStatus().getStatusCode());
   }
 
   private static void givenContext(Slotcast client) {

@@ -49,6 +49,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.slf4j.LoggerFactory;
 
 /** Adds jobs and runs workers as job-program.ts tells it: {@code Jobs ADDRESSES}. */
 public final class Jobs {
@@ -86,7 +87,7 @@ public final class Jobs {
     System.exit(0);
   }
 
-  private static Map<String, Object> map(Object... pairs) {
+  static Map<String, Object> map(Object... pairs) {
     var map = new LinkedHashMap<String, Object>();
     for (int i = 0; i < pairs.length; i += 2) {
       map.put((String) pairs[i], pairs[i + 1] instanceof Optional<?> value ? value.orElse(null) : pairs[i + 1]);
@@ -95,7 +96,7 @@ public final class Jobs {
   }
 
   /** One write for each line, since several programs may share a file. */
-  private static synchronized void tell(Object... pairs) {
+  static synchronized void tell(Object... pairs) {
     try {
       OUT.write((JSON.writeValueAsString(map(pairs)) + "\n").getBytes(StandardCharsets.UTF_8));
     } catch (IOException error) {
@@ -103,11 +104,11 @@ public final class Jobs {
     }
   }
 
-  private static String text(JsonNode order, String name) {
+  static String text(JsonNode order, String name) {
     return order.path(name).textValue();
   }
 
-  private static Duration ms(JsonNode value) {
+  static Duration ms(JsonNode value) {
     return Duration.ofMillis(value.asLong());
   }
 
@@ -115,14 +116,14 @@ public final class Jobs {
     if (order.hasNonNull(name)) use.accept(order.get(name));
   }
 
-  private JobQueue<JsonNode> open(String name, JsonNode order) {
+  JobQueue<JsonNode> open(String name, JsonNode order) {
     var options = QueueOptions.builder();
     with(order, "partitions", v -> options.partitions(v.asInt()));
     with(order, "rememberIdsMs", v -> options.rememberIds(ms(v)));
     return client.queue(name, JsonNode.class, options.build());
   }
 
-  private static AddOptions addOptions(JsonNode job) {
+  static AddOptions addOptions(JsonNode job) {
     var options = AddOptions.builder();
     with(job, "id", v -> options.id(v.asText()));
     with(job, "tenant", v -> options.tenant(v.asText()));
@@ -175,6 +176,10 @@ public final class Jobs {
     return filter.build();
   }
 
+  static String word(Enum<?> value) {
+    return value.name().toLowerCase(Locale.ROOT);
+  }
+
   private static JobState state(JsonNode order) {
     return JobState.valueOf(text(order, "state").toUpperCase(Locale.ROOT));
   }
@@ -213,6 +218,7 @@ public final class Jobs {
       case "list" -> listed.get().map(Jobs::status).toList();
       case "retry" -> id == null ? queue.retry(listed.get().findFirst().orElseThrow()) : queue.retry(id, tenant);
       case "remove" -> id == null ? queue.remove(listed.get().findFirst().orElseThrow()) : queue.remove(id, tenant);
+      case "signal" -> word(queue.signal(id, tenant, text(order, "name"), order.get("value")));
       case "retryAll" -> queue.retryAll(state(order), filter(order));
       case "removeAll" -> queue.removeAll(state(order), filter(order));
       case "limits" -> {
@@ -248,6 +254,7 @@ public final class Jobs {
       case "get" -> queue.get(job).map(Jobs::status);
       case "retry" -> queue.retry(job);
       case "remove" -> queue.remove(job);
+      case "signal" -> word(queue.signal(job, text(order, "name"), order.get("value")));
       default -> throw new IllegalArgumentException("cannot do " + order);
     };
   }
@@ -290,7 +297,10 @@ public final class Jobs {
         "id", job.id(), "state", job.state().name().toLowerCase(Locale.ROOT), "data", data(job),
         "deliveries", job.deliveries(), "progress", job.progress(JsonNode.class), "result", job.result(JsonNode.class),
         "error", job.error(), "worker", job.worker(), "addedAt", unix(job.addedAt()), "dueAt", unix(job.dueAt()),
-        "startedAt", unix(job.startedAt()), "endedAt", unix(job.endedAt()), "tenant", job.tenant());
+        "startedAt", unix(job.startedAt()), "endedAt", unix(job.endedAt()), "tenant", job.tenant(),
+        "waitsFor", job.waitsFor(), "parent", job.parent(), "cells", job.cells().stream().map(cell -> map(
+            "name", cell.name(), "kind", cell.kind(), "state", cell.state(), "value", cell.value(JsonNode.class),
+            "children", cell.children())).toList());
   }
 
   private static Object description(QueueDescription queue) {
@@ -305,6 +315,7 @@ public final class Jobs {
   private void work(JsonNode order) {
     var options = settings(order, WorkOptions.builder()).concurrency(order.get("concurrency").asInt());
     with(order, "group", v -> options.group(v.asText()));
+    options.onFailure(Jobs::failed);
     var queues = order.path("queues").valueStream().map(name -> open(name.asText(), order)).toList();
     Worker worker = queues.isEmpty()
         ? open(text(order, "queue"), order).serve(this::handle, options.build())
@@ -315,14 +326,22 @@ public final class Jobs {
     });
   }
 
+  private static void failed(Throwable error, Job<?> job) {
+    LoggerFactory.getLogger(Worker.class).error("The {} has failed", job, error);
+    if (!((JsonNode) job.data()).has("plan")) return;
+    tell("event", "failureHook", "queue", job.queue(), "entryId", job.entryId(), "text", error.getMessage());
+  }
+
   private Object handle(Job<JsonNode> job) throws Exception {
     JsonNode wish = job.data();
     tell("event", "started", "queue", job.queue(), "id", job.id(), "entryId", job.entryId(),
         "tenant", job.tenant(), "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"));
     with(wish, "progress", job::progress);
-    for (String name : List.of("blockMs", "hangMs")) {
-      with(wish, name, v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join());
-    }
+    Consumer<JsonNode> hang =
+        v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join();
+    with(wish, "blockMs", hang);
+    List<Object> values = wish.has("plan") ? new Plan(this, job).follow() : null;
+    with(wish, "hangMs", hang);
     try {
       Thread.sleep(wish.path("sleepMs").asLong());
     } catch (InterruptedException interrupt) {
@@ -339,6 +358,7 @@ public final class Jobs {
     if (wish.has("reject")) throw new UnrecoverableException(text(wish, "reject"));
     tell("event", "finished", "queue", job.queue(), "entryId", job.entryId());
     if (wish.has("resultBytes")) return "x".repeat(wish.get("resultBytes").asInt());
-    return wish.has("badResult") ? Double.NaN : wish.get("result");
+    if (wish.has("badResult")) return Double.NaN;
+    return wish.has("result") ? wish.get("result") : values;
   }
 }
