@@ -25,6 +25,7 @@ import io.slotcast.jobs.JobMiddleware;
 import io.slotcast.jobs.JobQueue;
 import io.slotcast.spring.SlotcastWorker;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -84,7 +85,10 @@ public class Observed {
 
     @SlotcastWorker("observed-parent")
     public int split(Job<Boolean> job) {
-      return job.children("c", Children.<Boolean>in("observed").add(job.data()), String.class).size();
+      var results = job.children("c", Children.<Boolean>in("observed").add(job.data()), String.class);
+      // The job parks here even if its child was done at once.
+      job.sleep("nap", Duration.ofMillis(100));
+      return results.size();
     }
 
     @Async

@@ -75,7 +75,8 @@ public final class Jobs {
     Objects.requireNonNull(handler, "handler");
     return serve(queues, job -> {
       handler.handle(job);
-      if (((Attempt<T>) job).keepsResult()) {
+      var attempt = (Attempt<T>) job;
+      if (attempt.keepsResult() && !attempt.isParked()) {
         hint(job.queue(), "A job of {} is done without the result that its producer has asked for, because work "
             + "ignores what a handler returns. To return results, start the worker with serve");
       }
