@@ -8,6 +8,7 @@ from ._errors import (
     DeadlineError,
     InDoubtError,
     JobError,
+    Parked,
     ReplyError,
     RetryLater,
     SlotcastError,
@@ -15,7 +16,18 @@ from ._errors import (
 )
 from ._failure import Cause, FailedAttempt, Failure
 from ._job import DeadLetter, Propagator
-from ._job_info import IdsInfo, JobInfo, JobState, PartitionInfo, QueueInfo, TenantInfo
+from ._job_info import (
+    CellInfo,
+    ChildrenInfo,
+    IdsInfo,
+    JobInfo,
+    JobState,
+    ParentInfo,
+    PartitionInfo,
+    QueueInfo,
+    TenantInfo,
+)
+from ._journal import ChildOutcome, ChildrenFailed, PermanentReplyError
 from ._middleware import Adding, Handling, Middleware
 from ._new_job import NewJob
 from ._router import Added
@@ -32,6 +44,10 @@ __all__ = [
     "Added",
     "Adding",
     "Cause",
+    "CellInfo",
+    "ChildOutcome",
+    "ChildrenFailed",
+    "ChildrenInfo",
     "Client",
     "ClosedError",
     "ConnectError",
@@ -54,7 +70,10 @@ __all__ = [
     "Middleware",
     "NewJob",
     "NotSentError",
+    "ParentInfo",
+    "Parked",
     "PartitionInfo",
+    "PermanentReplyError",
     "Propagator",
     "Queue",
     "QueueInfo",

@@ -13,6 +13,7 @@ from ._generated.stream_pb2 import PackedFields
 from ._generated.work_pb2 import JobOutcome, LeasedJob
 
 if TYPE_CHECKING:
+    from ._journal import Journal
     from ._work_call import WorkCall
 
 LostReason = Literal["timeout", "removed", "lost", "closed"]
@@ -59,8 +60,8 @@ class Lease:
 
 class Attempt:
     __slots__ = (
-        *("data", "ended_at", "entry", "failed_in", "id", "lease", "lost", "lost_reason"),
-        *("number", "outcome", "started_at", "task", "token"),
+        *("data", "ended_at", "entry", "failed_in", "id", "journal", "lease", "lost"),
+        *("lost_reason", "number", "outcome", "started_at", "task", "token"),
     )
 
     lost: asyncio.Event | threading.Event
@@ -80,6 +81,8 @@ class Attempt:
         self.started_at: float | None = None  # only a job with a time limit has one
         self.ended_at: float | None = None
         self.task: asyncio.Task[None] | None = None
+        self.journal: Journal | None = None
+        """Its first step or wait makes it."""
 
     def __str__(self) -> str:
         whose = f" of the tenant {self.lease.tenant!r}" if self.lease.tenant else ""
@@ -88,6 +91,10 @@ class Attempt:
     @property
     def cancellation(self) -> str:
         return f"{self} is cancelled: {explain_loss(self.lost_reason or 'closed')}"
+
+    @property
+    def is_parked(self) -> bool:
+        return self.journal is not None and bool(self.journal.parked)
 
     def start_clock(self) -> None:
         """The job's time limit counts from here."""
@@ -108,6 +115,8 @@ class Attempt:
             self.lost_reason = reason
             log.warning("%s", self.cancellation)
             self.lost.set()
+            if self.journal:
+                self.lease.call.cells.end(self)
 
     def further_fields(self) -> dict[str, str]:
         """Of two fields with one name, the first counts."""

@@ -44,7 +44,7 @@ class Client(Closable):
 
     def __init__(self, link: Link, propagator: Propagator | None) -> None:
         self._link = link
-        self._propagator = propagator
+        link.propagator = propagator
         self._closing: asyncio.Task[None] | None = None
 
     @property
@@ -96,7 +96,7 @@ class Client(Closable):
         """
         if validator is not None:
             check_callable(validator, "validator")
-        return Queue(self._link, name, Format(validator, self._propagator), remember_ids, partitions)
+        return Queue(self._link, name, Format(validator, self._link.propagator), remember_ids, partitions)
 
     def work(
         self,

@@ -94,6 +94,13 @@ class RetryLater(Exception):
         self._delay_ms = milliseconds(delay, "the delay of RetryLater")
 
 
+class Parked(BaseException):
+    """Ends a handler whose job has to wait. It is no failure, and the job parks even if the handler catches it.
+
+    Like `asyncio.CancelledError` it is no `Exception`, so that `except Exception` lets it pass.
+    """
+
+
 def verdict_of(error: BaseException) -> Any:
     """Returns the `UnrecoverableError` or the longest `RetryLater`, if the error is one or a group of only those.
 

@@ -2,17 +2,18 @@
 
 import asyncio
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, ClassVar, Generic, Protocol, TypeVar
+from typing import Any, ClassVar, Generic, Protocol, TypeVar, Unpack
 
 from . import _json, _models
-from ._arguments import decode, encode
+from ._arguments import Duration, Name, decode, encode
 from ._attempt import Attempt, LostReason
 from ._errors import UnrecoverableError, log, text_of
 from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
+from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, results_of, value_of
 
 Data = TypeVar("Data")
 AnyJob = TypeVar("AnyJob")
@@ -57,6 +58,11 @@ class BaseJob(Generic[Data]):
     def _fields(self) -> dict[str, str]:
         return self._attempt.further_fields() if self._attempt else {}
 
+    def _journal(self) -> Journal:
+        if not self._attempt:
+            raise RuntimeError("only a job that a worker or slotcast.testing has made has steps and waits, not a copy")
+        return self._attempt.lease.call.cells.journal_of(self._attempt)
+
     def _report(self, progress: object) -> None:
         written = write_progress(progress)
         if self._attempt:
@@ -72,6 +78,37 @@ class Job(BaseJob[Data]):
         """Stores up to 1 KiB of JSON for `get`, if the job has an `id`. It does not wait for the node."""
         self._report(value)
         await asyncio.sleep(0)
+
+    async def step(self, name: str, function: Callable[[], object]) -> Any:
+        """Runs `function` unless an earlier attempt has stored its result, and returns that result as JSON has kept it.
+
+        If `function` raises, nothing is stored. It may run more than once, as after a crash.
+        """
+        return await self._journal().step_in_task(name, function)
+
+    async def sleep(self, name: str, duration: Duration) -> None:
+        """Parks the job until `duration` has passed since the first attempt came here."""
+        await answer_in_task(self._journal().sleep, name, duration)
+
+    async def wait_for(self, name: str, timeout: Duration | None = None, *, default: object = None) -> Any:
+        """Parks the job until it has the signal `name`, and returns its value. After `timeout` it returns `default`."""
+        return value_of(await answer_in_task(self._journal().wait_for, name, timeout), default)
+
+    async def children(
+        self,
+        name: str,
+        queue: QueueHandle | Name,
+        items: Iterable[object],
+        *,
+        wait_timeout: Duration | None = None,
+        **options: Unpack[ChildKeywords],
+    ) -> list[Any]:
+        """Adds a job for each item once, parks until all have ended, and returns their results in order.
+
+        An item is data, or a `NewJob` whose options win over `options`. There, `timeout` is the time limit of each
+        child, whereas `wait_timeout` limits the whole wait. Raises `ChildrenFailed` unless all children are done.
+        """
+        return results_of(await answer_in_task(self._journal().children, name, queue, items, wait_timeout, options))
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 import math
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, Literal, get_args
+from typing import Any, Literal, cast, get_args
 
 from google.protobuf.duration_pb2 import Duration
 from google.protobuf.timestamp_pb2 import Timestamp
@@ -11,12 +11,49 @@ from google.protobuf.timestamp_pb2 import Timestamp
 from . import _json
 from ._errors import JobError
 from ._failure import FailedAttempt, Failure, read_failure
-from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCounts, JobIds, TenantSettings, TenantStatus
+from ._generated.job_pb2 import JOB_STATE_DEAD, Job, JobCell, JobCounts, JobIds, TenantSettings, TenantStatus
 from ._generated.job_service_pb2 import JobServiceDescribeResponse
 from ._settings import GROUP, QueueSettings, Rate, Tenants
 
 JobState = Literal["delayed", "waiting", "running", "done", "dead"]
 STATES: tuple[JobState, ...] = get_args(JobState)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ChildrenInfo:
+    """How far the children of one call have come."""
+
+    queue: str
+    id_prefix: str
+    """The `id` of each child is this and its index."""
+    count: int
+    done: int
+    failed: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class CellInfo:
+    """A step, a sleep, a signal or a set of children."""
+
+    name: str
+    kind: Literal["step", "sleep", "signal", "children"]
+    state: Literal["waiting", "done", "timeout", "failed"]
+    value: Any
+    """The step's result or the signal's value. None if it has more than 1 KiB."""
+    value_bytes: int
+    started_at: datetime | None
+    due_at: datetime | None
+    """When the sleep ends, or the wait times out."""
+    ended_at: datetime | None
+    children: ChildrenInfo | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class ParentInfo:
+    """The job that has added a child. It has the child's tenant."""
+
+    queue: str
+    id: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,6 +88,11 @@ class JobInfo:
     group: str = GROUP
     """The group whose view this is."""
     tenant: str | None = None
+    waits_for: str | None = None
+    """The name of a sleep, a signal or children for which it is parked. Its state is then `delayed`."""
+    cells: list[CellInfo] = field(default_factory=list, hash=False)
+    """Its steps and waits, the oldest first. Only `get` has them, and only until the job is done."""
+    parent: ParentInfo | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -139,6 +181,9 @@ def read_job(job: Job) -> JobInfo:
         ],
         group=job.group or GROUP,
         tenant=job.tenant or None,
+        waits_for=job.waits_for or None,
+        cells=[_cell(cell) for cell in job.cells],
+        parent=ParentInfo(queue=job.parent.queue, id=job.parent.id) if job.HasField("parent") else None,
     )
 
 
@@ -189,6 +234,22 @@ def read_queue(queue: JobServiceDescribeResponse) -> QueueInfo:
         ids=_ids(queue.ids) if queue.HasField("ids") else None,
         max_running=stored.max_running,
         tenants=_limits(stored.tenants),
+    )
+
+
+def _cell(cell: JobCell) -> CellInfo:
+    of = cell.children
+    children = ChildrenInfo(queue=of.queue, id_prefix=of.id_prefix, count=of.count, done=of.done, failed=of.failed)
+    return CellInfo(
+        name=cell.name,
+        kind=cast(Any, cell.kind),
+        state=cast(Any, cell.state),
+        value=_json.load_or_none(cell.value),
+        value_bytes=cell.value_bytes,
+        started_at=_time(cell.start_time),
+        due_at=_time(cell.due_time),
+        ended_at=_time(cell.end_time),
+        children=children if cell.HasField("children") else None,
     )
 
 

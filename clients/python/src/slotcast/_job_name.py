@@ -25,6 +25,11 @@ def group_of(job: JobName, group: str | None) -> str:
     return group
 
 
+def require_workers(job: JobName, what: str) -> None:
+    if (group := group_of(job, None)) != GROUP:
+        raise ValueError(f"only the group {GROUP!r} {what}, and this job is one of {group!r}")
+
+
 def tenant_of(job: JobName, tenant: str | None) -> str | None:
     """An object brings its tenant along."""
     own = job.tenant if isinstance(job, Added | JobInfo) else None

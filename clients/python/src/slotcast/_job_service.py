@@ -15,7 +15,7 @@ from ._retry import ELSEWHERE, Backoff, Retry, Silence, details_of, failure_of_s
 from ._slots import slot_of
 
 _PROBE_AFTER = 0.75
-_REPEATABLE_WRITES = ("Add", "Configure", "ConfigureTenant", "Seek", "Delete")
+_REPEATABLE_WRITES = ("Add", "Configure", "ConfigureTenant", "Seek", "Delete", "Signal")
 _TOO_OLD = "upgrade the nodes before the libraries"
 
 

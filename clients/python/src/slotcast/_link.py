@@ -10,6 +10,7 @@ from ._cluster import Cluster
 from ._command import Command, value_of
 from ._dispatcher import Dispatcher
 from ._errors import ReplyError
+from ._job import Propagator
 from ._lane import Lanes
 from ._middleware import Chain
 from ._pacer import Pacer
@@ -34,6 +35,7 @@ class Closable:
 class Link:
     def __init__(self, cluster: Cluster, deadline: float | None, middleware: Chain) -> None:
         self.middleware = middleware
+        self.propagator: Propagator | None = None
         self.deadline = deadline
         self.directory = Directory(cluster, deadline)
         self.find_loop: Callable[[], asyncio.AbstractEventLoop] = asyncio.get_running_loop

@@ -13,6 +13,7 @@ from ._errors import log
 
 if TYPE_CHECKING:
     from ._job import BaseJob
+    from ._journal import Journal
     from ._new_job import NewJob
     from ._router import Added
 
@@ -32,7 +33,7 @@ class Adding:
     fields: dict[str, str] = field(default_factory=dict)
     """Further fields for its entry, which a middleware may set as it is entered. A recurring job stores none."""
     added: "Added | None" = None
-    """Set once the job is stored."""
+    """Set once the job is stored. It stays None for a child, which the broker adds later, and only once."""
     address: str = ""
     """The first `host:port` that the client was given."""
 
@@ -55,7 +56,7 @@ class Middleware:
     """A subclass overrides one method or both, usually with `contextlib.contextmanager`. It cannot swallow an error."""
 
     def adding(self, adding: Adding, /) -> AbstractContextManager[object]:
-        """Surrounds each job that is added, also by `add_in_transaction` and `run`, in the caller's thread or task.
+        """Surrounds each job that is added, also in a transaction or as a child, in the caller's thread or task.
 
         An error as it is entered refuses the job. An error as it is left is only logged, since the job has been sent.
         """
@@ -86,7 +87,11 @@ class Chain:
 
         def run(handling: Handling, depth: int) -> None:
             if depth == len(self._handling):
-                handling.result = handler(handling.job)
+                try:
+                    handling.result = handler(handling.job)
+                finally:
+                    if journal := _journal_of(handling):
+                        journal.settle_thread()
                 return
             hook = self._handling[depth]
             with _Blame(hook), _blocking(hook(handling), _ASYNC_HANDLING), _Witness(handling) as inner:
@@ -105,7 +110,14 @@ class Chain:
 
         async def run(handling: Handling, depth: int) -> None:
             if depth == len(self._handling):
-                handling.result = await complete(handler(handling.job))
+                try:
+                    handling.result = await complete(handler(handling.job))
+                except BaseException as error:
+                    if journal := _journal_of(handling):
+                        await journal.settle_task(error)
+                    raise
+                if journal := _journal_of(handling):
+                    await journal.settle_task(None)
                 return
             with _Blame(hook := self._handling[depth]):
                 if isinstance(manager := hook(handling), AbstractAsyncContextManager):
@@ -201,6 +213,11 @@ class _Witness:
 
 async def complete(result: object | Awaitable[object]) -> object:
     return await result if inspect.isawaitable(result) else result
+
+
+def _journal_of(handling: Handling) -> "Journal | None":
+    """A journal settles inside of the middleware, which then sees Parked, whatever the handler has made of it."""
+    return attempt.journal if (attempt := handling.job._attempt) else None
 
 
 def _check(middleware: object) -> None:

@@ -6,8 +6,9 @@ from dataclasses import KW_ONLY, dataclass, fields
 from datetime import datetime
 from typing import Any
 
-from ._arguments import Duration
+from ._arguments import Duration, milliseconds
 from ._calls import Method
+from ._generated import job_pb2
 from ._generated.job_options import EntryKeywords, EntryOptions
 from ._settings import refuse_options
 
@@ -29,6 +30,17 @@ class AddKeywords(EntryKeywords, total=False):
     at: datetime | float | None
     every: tuple[str, Duration | str] | None
     skip_if_waiting: bool
+
+
+def write_entry_options(message: job_pb2.NewJob, job: NewJob) -> None:
+    """Raises ValueError for a text that is not UTF-8."""
+    for option in fields(EntryOptions):
+        if not (value := getattr(job, option.name)):
+            continue
+        if message.DESCRIPTOR.fields_by_name[option.name].message_type:
+            getattr(message, option.name).FromMilliseconds(milliseconds(value, option.name))
+        else:
+            setattr(message, option.name, value)
 
 
 def check_keywords(function: str, known: Any, misplaced: tuple[object, ...], given: Any) -> None:

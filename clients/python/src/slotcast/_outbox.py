@@ -1,4 +1,4 @@
-"""Writes a job as a row of an outbox table, on the caller's own connection to PostgreSQL."""
+"""Writes a job, a signal or a removal as a row of an outbox table, on the caller's own connection to PostgreSQL."""
 
 import contextlib
 import inspect
@@ -9,11 +9,15 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from . import _json
 from ._adding import Adder
 from ._arguments import text_name
 from ._generated.job_options import FURTHER_FIELDS_MAX, OPTION_OF_FIELD
+from ._job_info import JobInfo
+from ._job_name import JobName, require_workers, tenant_of
 from ._middleware import Adding, Chain, OpenAdding, complete
 from ._new_job import NewJob
+from ._partitions import Locator
 from ._router import Added
 from ._settings import arrival
 
@@ -22,6 +26,7 @@ _TABLE_NAME = re.compile(r"(?:[\w-]{1,63}\.)?[\w-]{1,50}", re.ASCII)
 _TYPES = {"data": "json", "run_at": "timestamptz", "options": "json"}
 _ROW_BYTES_MAX = 16 * 2**20
 _PARTITIONS_MAX = 64
+_SIGNAL_NAME_BYTES_MAX, _SIGNAL_BYTES_MAX = 256, 2**20
 _NEEDS_AIO = "an asynchronous connection needs a queue of slotcast.aio.connect()"
 
 Row = dict[str, str | None]
@@ -35,7 +40,7 @@ class Transaction:
             raise ValueError("table must be NAME or SCHEMA.NAME, of letters, digits, _ and -, with at most 50 in NAME")
         if hasattr(db, "acquire") or not (hasattr(db, "execute") or hasattr(db, "cursor")):
             raise TypeError(
-                "add_in_transaction() first takes the connection, cursor or session that runs the transaction,"
+                "the first argument must be the connection, cursor or session that runs the transaction,"
                 f" not {type(db).__name__}"
             )
         self._db, self._table = db, '"' + table.replace(".", '"."') + '"'
@@ -57,6 +62,16 @@ class Transaction:
         with contextlib.closing(db.cursor()) as cursor:
             return cursor.execute(statement, values)
 
+    def insert_blocking(self, row: Row) -> None:
+        if self.is_async:
+            raise TypeError(_NEEDS_AIO)
+        if inspect.iscoroutine(result := self.insert(row)):  # a wrapper has hidden that it is asynchronous
+            result.close()
+            raise TypeError(_NEEDS_AIO)
+
+    async def insert_async(self, row: Row) -> None:
+        await complete(self.insert(row))
+
     def _statement(self, row: Row, mark: str) -> str:
         """Each parameter has the type text, since some drivers would encode the value for a `json` once more."""
         marks = []
@@ -77,14 +92,12 @@ class Insertion:
         if transaction.is_async:
             raise TypeError(_NEEDS_AIO)
         with self._in_middleware() as row:
-            if inspect.iscoroutine(result := transaction.insert(row)):  # a wrapper has hidden that it is asynchronous
-                result.close()
-                raise TypeError(_NEEDS_AIO)
+            transaction.insert_blocking(row)
         return self._id
 
     async def run_async(self, transaction: Transaction) -> str:
         with self._in_middleware() as row:
-            await complete(transaction.insert(row))
+            await transaction.insert_async(row)
         return self._id
 
     @contextlib.contextmanager
@@ -114,8 +127,6 @@ class Insertion:
                 options.setdefault("fields", {})[name] = text
         if len(options.get("fields", ())) > FURTHER_FIELDS_MAX:
             raise ValueError(f"a job may have {FURTHER_FIELDS_MAX} further fields")
-        if options.get("partitions", 1) > _PARTITIONS_MAX:
-            raise ValueError(f"a queue has at most {_PARTITIONS_MAX} partitions")
         if options.get("unique", "unfinished") != "unfinished":
             raise ValueError(f"unique is {options['unique'][:40]!r}, and can only be 'unfinished'")
         options.pop("id", None)
@@ -130,12 +141,41 @@ class Insertion:
                 options["every"] = {"name": text_name(schedule, "the name of every"), "rule": rule}
         if job.skip_if_waiting:
             options["skipIfWaiting"] = True
-        for what, given in ("the name of a queue", self._queue), ("id", self._id), ("order", order or ""):
-            if "\0" in given:
-                raise ValueError(f"{what} has a NUL character, which PostgreSQL cannot store")
         row = {"queue": self._queue, "data": words[1].decode(), "id": self._id, "order_key": order, "run_at": run_at}
-        if options:  # a table of release 0.5 lacks this column
-            row["options"] = json.dumps(options, ensure_ascii=False, separators=(",", ":"))
-        if (size := sum(len(text.encode()) for text in row.values() if text)) > _ROW_BYTES_MAX:
-            raise ValueError(f"the job has {size} bytes, and the limit is {_ROW_BYTES_MAX}")
-        return row
+        return _completed(row, options)
+
+
+def signal_row(queue: Locator, job: JobName, tenant: str | None, name: str, value: object) -> Row:
+    """The cluster checks the name and the value too, but only after the commit."""
+    if len((name := text_name(name, "the name of a signal")).encode()) > _SIGNAL_NAME_BYTES_MAX:
+        raise ValueError(f"the name of a signal has at most {_SIGNAL_NAME_BYTES_MAX} bytes")
+    data = _json.dump(value, "the value of the signal", _SIGNAL_BYTES_MAX).decode()
+    return _row_about(queue, job, tenant, data, {"signal": name})
+
+
+def removal_row(queue: Locator, job: JobName, tenant: str | None) -> Row:
+    return _row_about(queue, job, tenant, "null", {"remove": True})
+
+
+def _row_about(queue: Locator, job: JobName, tenant: str | None, data: str, options: dict[str, Any]) -> Row:
+    require_workers(job, "can be reached through the outbox")
+    id = text_name((job.id or job.entry_id) if isinstance(job, Added | JobInfo) else job, "id")
+    if tenant := tenant_of(job, tenant):
+        options["tenant"] = tenant
+    if queue.declared is not None:
+        options["partitions"] = queue.declared
+    return _completed({"queue": text_name(queue.key, "the name of a queue"), "data": data, "id": id}, options)
+
+
+def _completed(row: Row, options: dict[str, Any]) -> Row:
+    """Adds the options, and checks what all kinds of rows have."""
+    if options.get("partitions", 1) > _PARTITIONS_MAX:
+        raise ValueError(f"a queue has at most {_PARTITIONS_MAX} partitions")
+    for what, column in ("the name of a queue", "queue"), ("id", "id"), ("order", "order_key"):
+        if "\0" in (row.get(column) or ""):
+            raise ValueError(f"{what} has a NUL character, which PostgreSQL cannot store")
+    if options:  # a table of release 0.5 lacks this column
+        row["options"] = json.dumps(options, ensure_ascii=False, separators=(",", ":"))
+    if (size := sum(len(text.encode()) for text in row.values() if text)) > _ROW_BYTES_MAX:
+        raise ValueError(f"the job has {size} bytes, and the limit is {_ROW_BYTES_MAX}")
+    return row

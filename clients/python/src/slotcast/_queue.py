@@ -10,11 +10,11 @@ import re
 import uuid
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, MutableSequence
 from datetime import datetime
-from typing import Any, Generic, Literal, Never, Unpack
+from typing import Any, Generic, Literal, Never, Unpack, cast
 
 from google.protobuf.message import Message
 
-from . import _clock, _dead_letters
+from . import _clock, _dead_letters, _json
 from ._adding import LATER, REMEMBER_DEFAULT, Adder
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
 from ._calls import Pending, eager, raising
@@ -26,10 +26,10 @@ from ._generated.job_options import RunKeywords
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
 from ._job import Data, DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, TenantInfo, read_job, read_queue, read_result, read_tenant
-from ._job_name import JobName, group_of, selector_of, tenant_of
+from ._job_name import JobName, group_of, require_workers, selector_of, tenant_of
 from ._link import Link
 from ._new_job import AddKeywords, NewJob, check_keywords, showing_keywords
-from ._outbox import TABLE, Insertion, Transaction
+from ._outbox import TABLE, Insertion, Transaction, removal_row, signal_row
 from ._partitions import Locator, split_entry
 from ._router import Added
 from ._settings import GROUP, QueueSettings, Tenants, unix_ms, write_limits, write_settings
@@ -46,6 +46,9 @@ _RUN_REMEMBERED_MS = 60_000
 _COUNTING_CALLS_MAX = 60
 # From this cluster version on, requests may name a group or ask for the newest jobs first.
 _GROUPS_VERSION = 15
+_SIGNALS_VERSION = 16
+
+SignalOutcome = Literal["accepted", "duplicate", "late"]
 
 
 class Queue(Generic[Data]):
@@ -107,6 +110,34 @@ class Queue(Generic[Data]):
             return raising(error)
 
     @eager
+    def signal_in_transaction(
+        self,
+        db: object,
+        /,
+        job: JobName,
+        name: str,
+        value: object = True,
+        *,
+        tenant: str | None = None,
+        table: str = TABLE,
+    ) -> Pending[None]:
+        """Like `signal`, but through the outbox, so that it commits or rolls back with the transaction of `db`."""
+        try:
+            return Transaction(db, table).insert_async(signal_row(self._locator, job, tenant, name, value))
+        except Exception as error:
+            return raising(error)
+
+    @eager
+    def remove_in_transaction(
+        self, db: object, /, job: JobName, *, tenant: str | None = None, table: str = TABLE
+    ) -> Pending[None]:
+        """Like `remove`, but through the outbox, so that it commits or rolls back with the transaction of `db`."""
+        try:
+            return Transaction(db, table).insert_async(removal_row(self._locator, job, tenant))
+        except Exception as error:
+            return raising(error)
+
+    @eager
     def add_many(self, jobs: Iterable[NewJob] | AsyncIterable[NewJob]) -> Pending[builtins.list[Added]]:
         """Adds any number of jobs in their order, and takes them only as fast as they are stored.
 
@@ -140,8 +171,7 @@ class Queue(Generic[Data]):
     async def wait(self, id: JobName, timeout: Duration | None = None, *, tenant: str | None = None) -> Any:
         """Waits until the job is done, and returns its result if that is kept. Raises `JobError` at any other end."""
         limit = math.inf if timeout is None else seconds(timeout, "timeout")
-        if (group := group_of(id, None)) != GROUP:
-            raise ValueError(f"only the group {GROUP!r} has results to wait for, and this job is one of {group!r}")
+        require_workers(id, "has results to wait for")
         selector, _ = await self._select(id, None, tenant)
         if selector.schedule:
             raise ValueError("a schedule has no end to wait for")
@@ -195,6 +225,21 @@ class Queue(Generic[Data]):
         In a group other than `workers`, it deletes only that group's dead job.
         """
         return await self._remove(*await self._select(job, group, tenant))
+
+    async def signal(
+        self, job: JobName, name: str, value: object = True, *, tenant: str | None = None
+    ) -> SignalOutcome:
+        """Gives a job the value that its `wait_for(name)` returns, now or later. It is safe to repeat.
+
+        Returns `accepted`, `duplicate` if the job keeps another value that came first, or `late` if its wait has timed
+        out. For a job that is unknown or done, it raises a `ReplyError` with the reason `NO_SUCH_JOB`.
+        """
+        require_workers(job, "takes signals")
+        name, written = text_name(name, "the name of a signal"), _json.dump(value, "the value of the signal")
+        await self._link.require_version(_SIGNALS_VERSION, "signal")
+        selector, _ = await self._select(job, None, tenant)
+        request = wire.JobServiceSignalRequest(queue=self._text, job=selector, name=name, value=written)
+        return cast(SignalOutcome, (await self._ask("Signal", request, wire.JobServiceSignalResponse)).outcome)
 
     async def retry_all(
         self, state: Literal["dead", "delayed"], *, group: str = GROUP, **filter: Unpack[JobFilter]

@@ -1,16 +1,14 @@
 """Adds a recurring job to a queue with partitions. Only JobService removes its namesakes from the other partitions."""
 
 import asyncio
-import dataclasses
 import math
 
-from ._arguments import milliseconds, text_name
+from ._arguments import text_name
 from ._errors import ClosedError, DeadlineError, ReplyError
 from ._generated import job_pb2
-from ._generated.job_options import EntryOptions
 from ._generated.job_service_pb2 import JobServiceAddRequest, JobServiceAddResponse
 from ._job_service import ask
-from ._new_job import NewJob
+from ._new_job import NewJob, write_entry_options
 from ._partitions import Locator
 from ._progress import in_doubt
 from ._retry import Backoff, is_passing
@@ -24,13 +22,7 @@ def message_of(job: NewJob, data: bytes, name: bytes, rule: bytes) -> job_pb2.Ne
             message.every.interval.FromMilliseconds(int(rule))
         else:
             message.every.cron = rule.decode()
-        for option in dataclasses.fields(EntryOptions):
-            if not (value := getattr(job, option.name)):
-                continue
-            if message.DESCRIPTOR.fields_by_name[option.name].message_type:
-                getattr(message, option.name).FromMilliseconds(milliseconds(value, option.name))
-            else:
-                setattr(message, option.name, value)
+        write_entry_options(message, job)
     except ValueError:
         return None
     return message

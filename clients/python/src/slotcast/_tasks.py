@@ -44,11 +44,11 @@ class Tasks(Runner):
 
     def time_out(self, attempt: Attempt) -> None:
         assert attempt.task
-        asyncio.get_running_loop().call_later(_CANCEL_AFTER, attempt.task.cancel, attempt.cancellation)
+        asyncio.get_running_loop().call_later(_CANCEL_AFTER, _cancel, attempt.task, attempt)
 
     def close(self) -> None:
         for task, attempt in self._running.items():
-            task.cancel(attempt.cancellation)
+            _cancel(task, attempt)
 
     async def _work(self, attempt: Attempt) -> None:
         outcome = await self._pacer.run(self._handle(attempt))
@@ -76,13 +76,20 @@ class Tasks(Runner):
             try:
                 if isawaitable(result := self._handler(job)):
                     result = await result
+            except BaseException as error:
+                if attempt.journal:
+                    await attempt.journal.settle_task(error)
+                raise
+            else:
+                if attempt.journal:
+                    await attempt.journal.settle_task(None)
             finally:
                 attempt.stop_clock()
         except BaseException as error:
             end_if_child(lease.call.pid, error)
             outcome = raised(error)
             _pass_on_interruption(error)
-            if not is_retry_later(error):
+            if not is_retry_later(error) and not attempt.is_parked:
                 telling, context = self._tell(error, job), attempt.failed_in
                 await (telling if context is None else asyncio.create_task(telling, context=context))
             return outcome
@@ -94,6 +101,12 @@ class Tasks(Runner):
         except BaseException as second:
             _pass_on_interruption(second)
             log.exception("on_failure has failed")
+
+
+def _cancel(task: asyncio.Task[None], attempt: Attempt) -> None:
+    task.cancel(attempt.cancellation)
+    if attempt.journal:
+        attempt.journal.cancel_steps()
 
 
 def _pass_on_interruption(error: BaseException) -> None:

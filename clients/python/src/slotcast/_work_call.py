@@ -11,10 +11,12 @@ import grpc
 from . import _clock
 from ._arguments import decode
 from ._attempt import DONE, Attempt, LostReason, attempts_of, released
+from ._cells import Cells
 from ._duplex import PATIENCE, Duplex
 from ._errors import log
 from ._generated.work_pb2 import JobOutcome, JobServiceWorkRequest, JobServiceWorkResponse, WorkOpen
 from ._job_service import Route
+from ._link import Link
 from ._process import refuse_inherited
 from ._reach import WARN_AFTER, WARN_EVERY
 from ._retry import Backoff, Retry, Silence
@@ -32,6 +34,7 @@ _JOBS_A_TURN = 128
 class WorkCall:
     def __init__(
         self,
+        link: Link,
         route: Route,
         opening: WorkOpen,
         begin: Callable[[list[Attempt]], None],
@@ -49,6 +52,7 @@ class WorkCall:
         self._unconfirmed: dict[str, Attempt] = {}
         self._progress: dict[str, bytes] = {}
         self._started: dict[str, Attempt] = {}
+        self.cells = Cells(link, self._running, self._wake)
         self._is_draining = False
         self._backoff = Backoff()
         self._silences = 0
@@ -82,6 +86,10 @@ class WorkCall:
         """Only the first outcome counts."""
         if not self._running.pop(token := attempt.token, None):
             return
+        if attempt.journal:
+            self.cells.end(attempt)
+            if attempt.is_parked:
+                outcome = JobOutcome(parked={"cells": attempt.journal.parked})
         if attempt.lost_reason:
             outcome = released()  # the handler may have returned early because of that, with the work undone
         attempt.outcome = outcome
@@ -159,6 +167,10 @@ class WorkCall:
             log.warning("%s finds no node that serves it, and keeps trying: %s", self.title, retry)
 
     def _next_frame(self) -> JobServiceWorkRequest | None:
+        # A heartbeat that is due goes first, or a row of large requests would let the leases run out.
+        may_be_large = self.cells.unsent and self._is_open and _clock.now() < self._beat_at
+        if may_be_large and (large := self.cells.large_frame(_FRAME_BYTES)):
+            return large
         frame, size = JobServiceWorkRequest(), 0
         if not self._is_open:
             self._is_open = True
@@ -167,6 +179,7 @@ class WorkCall:
             frame.open.held.extend([*self._unconfirmed, *self._running])
             self._unsent, self._unsent_progress = deque(self._unconfirmed.values()), set(self._progress)
             self._unsent_starts, self._unsent_done = set(self._started), {}
+            self.cells.repeat_all()
         while self._unsent_starts:
             attempt = self._started[self._unsent_starts.pop()]
             frame.started.add(token=attempt.token).elapsed.FromMilliseconds(int(attempt.elapsed * 1000))
@@ -190,6 +203,8 @@ class WorkCall:
         while self._unsent_progress and size < _FRAME_BYTES:
             token = self._unsent_progress.pop()
             size += frame.progress.add(token=token, value=self._progress[token]).ByteSize()
+        if self.cells.unsent:
+            self.cells.fill(frame, _FRAME_BYTES)
         return frame if frame.ListFields() else None
 
     async def _receive(self, frame: JobServiceWorkResponse) -> None:
@@ -200,6 +215,7 @@ class WorkCall:
                 attempt.lose(cast(LostReason, cancelled.reason or "lost"))
                 if cancelled.reason == "timeout":
                     self._time_out(attempt)
+        self.cells.receive(frame)
         await self._take_jobs(frame)
         if frame.HasField("ping"):
             self._pings, self._beat_at = self._pings + 1, 0

@@ -42,6 +42,7 @@ class Worker(Closable):
             reports_starts=True,
             takes_series=True,
             takes_full_series=True,
+            takes_cells=True,
             concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
             settings=write_settings("work", settings),
         )
@@ -51,7 +52,7 @@ class Worker(Closable):
         self._give_up_at = math.inf
         self._changed = asyncio.Event()
         link.register(self)
-        self._call = WorkCall(queues[0].route(), opening, runner.begin, runner.time_out)
+        self._call = WorkCall(link, queues[0].route(), opening, runner.begin, runner.time_out)
         self._call.task.add_done_callback(lambda _: self._stop(math.inf))
         self._life = asyncio.create_task(self._live())
 

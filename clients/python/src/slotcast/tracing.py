@@ -11,7 +11,7 @@ except ImportError as error:
     ) from error
 
 from ._attempt import explain_loss
-from ._errors import is_retry_later, log
+from ._errors import Parked, is_retry_later, log
 from ._failure import describe, read_failure, valid_text
 from ._middleware import Adding, Handling, Middleware
 
@@ -50,7 +50,7 @@ class Tracing(Middleware):
             try:
                 yield
             except BaseException as error:
-                if not is_retry_later(error):
+                if not is_retry_later(error) and not isinstance(error, Parked):
                     _record(span, error)
                 raise
             finally:

@@ -95,7 +95,12 @@ def plain(value: object) -> object:
         case slotcast.Cause():
             return dataclasses.asdict(value)
         case slotcast.JobInfo(schedule=None) | slotcast.FailedAttempt():
-            return {name.replace("_at", "At"): plain(part) for name, part in vars(value).items()}
+            names = {"waits_for": "waitsFor"}
+            return {names.get(name, name.replace("_at", "At")): plain(part) for name, part in vars(value).items()}
+        case slotcast.CellInfo():
+            return {name: plain(getattr(value, name)) for name in ("name", "kind", "state", "value", "children")}
+        case slotcast.ChildrenInfo() | slotcast.ParentInfo() | slotcast.ChildOutcome():
+            return {name.replace("_prefix", "Prefix"): part for name, part in vars(value).items()}
         case slotcast.JobInfo():
             rule = round(value.rule * 1000) if isinstance(value.rule, float) else value.rule
             return {"name": value.schedule, "rule": rule, "data": value.data, "dueAt": plain(value.due_at)}
@@ -195,6 +200,9 @@ def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, list
         "get": lambda: jobs.get(chosen(), tenant=tenant),
         "retry": lambda: jobs.retry(chosen(), tenant=tenant),
         "remove": lambda: jobs.remove(chosen(), tenant=tenant),
+        "signal": lambda: jobs.signal(
+            chosen(), order["name"], *([order["value"]] if "value" in order else []), tenant=tenant
+        ),
         "retryAll": lambda: jobs.retry_all(order["state"], **options),
         "removeAll": lambda: jobs.remove_all(order["state"], **options),
         "configureTenant": lambda: jobs.configure_tenant(order["name"], **options),
@@ -225,12 +233,49 @@ def listing(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order) -
 
 
 def start(client: slotcast.Client | slotcast.aio.Client, order: Order, handle: Callable[[Any], Any]) -> Any:
-    name, options = order["queue"], options_of(order)
+    name, options = order["queue"], {**options_of(order), "on_failure": on_failure}
     if "queues" in order:
         workers[name] = client.work(order["queues"], handle, **options)
     else:
         workers[name] = client.queue(name, partitions=order.get("partitions")).work(handle, **options)
     return workers[name]
+
+
+def on_failure(error: BaseException, job: AnyJob) -> None:
+    if isinstance(job.data, dict) and "plan" in job.data:
+        tell("failureHook", queue=job.queue, entryId=job.entry_id, text=str(error))
+
+
+def wait(client: slotcast.Client | slotcast.aio.Client, job: AnyJob, item: Order) -> Any:
+    """Makes the call for a sleep, a signal or children. With asyncio, the result is to be awaited."""
+    timeout = item["timeoutMs"] / 1000 if "timeoutMs" in item else None
+    if "sleep" in item:
+        return job.sleep(item["sleep"], item["ms"] / 1000)
+    if "waitFor" in item:
+        return job.wait_for(item["waitFor"], timeout)
+    jobs = [slotcast.NewJob(each["data"], **options_of(each)) for each in item["jobs"]]
+    return job.children(
+        item["children"], client.queue(item["queue"], **handle_options(item)), jobs, wait_timeout=timeout
+    )
+
+
+def begin_step(job: AnyJob, item: Order) -> float:
+    """Returns the seconds that the step takes."""
+    tell("ran", queue=job.queue, entryId=job.entry_id, name=item["step"])
+    return float(item.get("sleepMs", 0) / 1000)
+
+
+def end_step(item: Order) -> object:
+    if "fail" in item:
+        raise RuntimeError(item["fail"])
+    return "x" * item["resultBytes"] if "resultBytes" in item else item.get("value")
+
+
+def caught(item: Order, error: BaseException) -> object:
+    if not item.get("catches"):
+        raise error
+    outcomes = {"outcomes": plain(error.outcomes)} if isinstance(error, slotcast.ChildrenFailed) else {}
+    return {"caught": str(error), **outcomes}
 
 
 def begin(job: AnyJob) -> Order:
@@ -245,7 +290,7 @@ def block(plan: Order) -> None:
         time.sleep(plan["blockMs"] / 1000)
 
 
-def end(job: AnyJob, plan: Order) -> object:
+def end(job: AnyJob, plan: Order, values: list[object]) -> object:
     if job.lost.is_set():
         tell("lost", queue=job.queue, entryId=job.entry_id)
         return None
@@ -259,7 +304,7 @@ def end(job: AnyJob, plan: Order) -> object:
     tell("finished", queue=job.queue, entryId=job.entry_id)
     if "resultBytes" in plan:
         return "x" * plan["resultBytes"]
-    return math.nan if plan.get("badResult") else plan.get("result")
+    return math.nan if plan.get("badResult") else plan.get("result", values if "plan" in plan else None)
 
 
 def with_threads(addresses: str) -> None:
@@ -269,14 +314,28 @@ def with_threads(addresses: str) -> None:
             listed = list(listing(jobs, order) or ())
             answer(listed if order["do"] in ("list", "tenants") else call(jobs, order, listed))
 
+    def follow(job: slotcast.Job[Any], item: Order) -> object:
+        def step() -> object:
+            time.sleep(begin_step(job, item))
+            return end_step(item)
+
+        try:
+            if "all" in item:
+                with ThreadPoolExecutor(len(item["all"]) or 1) as pool:
+                    return [each.result() for each in [pool.submit(follow, job, each) for each in item["all"]]]
+            return job.step(item["step"], step) if "step" in item else wait(client, job, item)
+        except (Exception, slotcast.Parked) as error:
+            return caught(item, error)
+
     def handle(job: slotcast.Job[Any]) -> object:
         plan = begin(job)
         if "progress" in plan:
             job.progress(plan["progress"])
         block(plan)
+        values = [follow(job, item) for item in plan.get("plan", ())]
         time.sleep(plan.get("hangMs", 0) / 1000)
         job.lost.wait(plan.get("sleepMs", 0) / 1000)
-        return end(job, plan)
+        return end(job, plan, values)
 
     orders: queue.SimpleQueue[Order | None] = queue.SimpleQueue()
     with slotcast.connect(addresses, **connect_options()) as client, ThreadPoolExecutor(CALLS_AT_ONCE) as calling:
@@ -296,11 +355,24 @@ async def with_asyncio(addresses: str) -> None:
             listed = [each async for each in found] if (found := listing(jobs, order)) else []
             answer(listed if order["do"] in ("list", "tenants") else await call(jobs, order, listed))
 
+    async def follow(job: slotcast.aio.Job[Any], item: Order) -> object:
+        async def step() -> object:
+            await asyncio.sleep(begin_step(job, item))
+            return end_step(item)
+
+        try:
+            if "all" in item:
+                return await asyncio.gather(*(follow(job, each) for each in item["all"]))
+            return await (job.step(item["step"], step) if "step" in item else wait(client, job, item))
+        except (Exception, slotcast.Parked) as error:
+            return caught(item, error)
+
     async def handle(job: slotcast.aio.Job[Any]) -> object:
         plan = begin(job)
         if "progress" in plan:
             await job.progress(plan["progress"])
         block(plan)
+        values = [await follow(job, item) for item in plan.get("plan", ())]
         hangs_until = loop.time() + plan.get("hangMs", 0) / 1000
         while loop.time() < hangs_until:
             with contextlib.suppress(asyncio.CancelledError):
@@ -308,7 +380,7 @@ async def with_asyncio(addresses: str) -> None:
         if plan.get("sleepMs"):
             with contextlib.suppress(TimeoutError, asyncio.CancelledError):
                 await asyncio.wait_for(job.lost.wait(), plan["sleepMs"] / 1000)
-        return end(job, plan)
+        return end(job, plan, values)
 
     async def work(order: Order) -> None:
         with telling_failure():

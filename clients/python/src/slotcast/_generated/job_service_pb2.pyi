@@ -155,6 +155,24 @@ class JobServiceRemoveResponse(_message.Message):
     removed: bool
     def __init__(self, removed: bool = ...) -> None: ...
 
+class JobServiceSignalRequest(_message.Message):
+    __slots__ = ("queue", "job", "name", "value")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    job: _job_pb2.JobSelector
+    name: str
+    value: bytes
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., name: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+
+class JobServiceSignalResponse(_message.Message):
+    __slots__ = ("outcome",)
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    outcome: str
+    def __init__(self, outcome: _Optional[str] = ...) -> None: ...
+
 class JobServiceConfigureRequest(_message.Message):
     __slots__ = ("queue", "settings", "partitions")
     QUEUE_FIELD_NUMBER: _ClassVar[int]

@@ -14,32 +14,47 @@ _sym_db = _symbol_database.Default()
 
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 from . import job_pb2 as slotcast_dot_v1_dot_job__pb2
+from . import reply_pb2 as slotcast_dot_v1_dot_reply__pb2
 from . import stream_pb2 as slotcast_dot_v1_dot_stream__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16slotcast/v1/work.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x18slotcast/v1/stream.proto\"\x83\x02\n\x15JobServiceWorkRequest\x12#\n\x04open\x18\x01 \x01(\x0b\x32\x15.slotcast.v1.WorkOpen\x12\x0f\n\x07running\x18\x02 \x03(\t\x12*\n\x08progress\x18\x03 \x03(\x0b\x32\x18.slotcast.v1.JobProgress\x12)\n\x08outcomes\x18\x04 \x03(\x0b\x32\x17.slotcast.v1.JobOutcome\x12\r\n\x05\x64rain\x18\x05 \x01(\x08\x12&\n\x07started\x18\x06 \x03(\x0b\x32\x15.slotcast.v1.JobStart\x12&\n\x04\x64one\x18\x07 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\"\x99\x02\n\x08WorkOpen\x12\x0e\n\x06queues\x18\x01 \x03(\t\x12\r\n\x05group\x18\x02 \x01(\t\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12\x13\n\x0b\x63oncurrency\x18\x04 \x01(\r\x12,\n\x08settings\x18\x05 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12\x0c\n\x04held\x18\x06 \x03(\t\x12\x0f\n\x07resumes\x18\x07 \x01(\x08\x12\x0c\n\x04keys\x18\x08 \x03(\x0c\x12\x12\n\npartitions\x18\t \x03(\r\x12\x11\n\trelocates\x18\n \x01(\x08\x12\x16\n\x0ereports_starts\x18\x0b \x01(\x08\x12\x14\n\x0ctakes_series\x18\x0c \x01(\x08\x12\x19\n\x11takes_full_series\x18\r \x01(\x08\"<\n\x0bTokenSeries\x12\x0f\n\x07pattern\x18\x01 \x01(\t\x12\r\n\x05\x66irst\x18\x02 \x01(\r\x12\r\n\x05\x63ount\x18\x03 \x01(\r\"E\n\x08JobStart\x12\r\n\x05token\x18\x01 \x01(\t\x12*\n\x07\x65lapsed\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"+\n\x0bJobProgress\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x0c\"\xe5\x01\n\nJobOutcome\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x04\x64one\x18\x02 \x01(\x0cH\x00\x12\x1d\n\x13\x64one_without_result\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x66\x61iled\x18\x04 \x01(\tH\x00\x12\x12\n\x08rejected\x18\x05 \x01(\tH\x00\x12-\n\x08released\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12-\n\x07\x66\x61ilure\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.JobFailureH\x01\x88\x01\x01\x42\t\n\x07outcomeB\n\n\x08_failure\"\x94\x02\n\x16JobServiceWorkResponse\x12\x11\n\tconfirmed\x18\x01 \x03(\t\x12/\n\tcancelled\x18\x02 \x03(\x0b\x32\x1c.slotcast.v1.JobCancellation\x12$\n\x04jobs\x18\x03 \x03(\x0b\x32\x16.slotcast.v1.LeasedJob\x12\'\n\x04ping\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05ready\x18\x05 \x01(\x08\x12\x10\n\x08warnings\x18\x06 \x03(\t\x12\x12\n\npartitions\x18\x07 \x03(\r\x12\x32\n\x10\x63onfirmed_series\x18\x08 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\"\x93\x02\n\tLeasedJob\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\r\n\x05\x65ntry\x18\x03 \x01(\t\x12\n\n\x02id\x18\x04 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x05 \x01(\x0c\x12\x10\n\x08\x64\x65livery\x18\x06 \x01(\r\x12\x13\n\x0bkeep_result\x18\x07 \x01(\x08\x12\"\n\x06\x66ields\x18\x08 \x03(\x0b\x32\x12.slotcast.v1.Field\x12*\n\x07timeout\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x06series\x18\n \x01(\x0b\x32\x19.slotcast.v1.PackedFields\x12\r\n\x05\x66irst\x18\x0b \x01(\r\x12\x0e\n\x06tenant\x18\x0c \x01(\t\"0\n\x0fJobCancellation\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x06reason\x18\x02 \x01(\tb\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x16slotcast/v1/work.proto\x12\x0bslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x17slotcast/v1/reply.proto\x1a\x18slotcast/v1/stream.proto\"\xac\x02\n\x15JobServiceWorkRequest\x12#\n\x04open\x18\x01 \x01(\x0b\x32\x15.slotcast.v1.WorkOpen\x12\x0f\n\x07running\x18\x02 \x03(\t\x12*\n\x08progress\x18\x03 \x03(\x0b\x32\x18.slotcast.v1.JobProgress\x12)\n\x08outcomes\x18\x04 \x03(\x0b\x32\x17.slotcast.v1.JobOutcome\x12\r\n\x05\x64rain\x18\x05 \x01(\x08\x12&\n\x07started\x18\x06 \x03(\x0b\x32\x15.slotcast.v1.JobStart\x12&\n\x04\x64one\x18\x07 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\x12\'\n\x05\x63\x65lls\x18\x08 \x03(\x0b\x32\x18.slotcast.v1.CellRequest\"\xae\x02\n\x08WorkOpen\x12\x0e\n\x06queues\x18\x01 \x03(\t\x12\r\n\x05group\x18\x02 \x01(\t\x12\x0e\n\x06worker\x18\x03 \x01(\t\x12\x13\n\x0b\x63oncurrency\x18\x04 \x01(\r\x12,\n\x08settings\x18\x05 \x01(\x0b\x32\x1a.slotcast.v1.QueueSettings\x12\x0c\n\x04held\x18\x06 \x03(\t\x12\x0f\n\x07resumes\x18\x07 \x01(\x08\x12\x0c\n\x04keys\x18\x08 \x03(\x0c\x12\x12\n\npartitions\x18\t \x03(\r\x12\x11\n\trelocates\x18\n \x01(\x08\x12\x16\n\x0ereports_starts\x18\x0b \x01(\x08\x12\x14\n\x0ctakes_series\x18\x0c \x01(\x08\x12\x19\n\x11takes_full_series\x18\r \x01(\x08\x12\x13\n\x0btakes_cells\x18\x0e \x01(\x08\"<\n\x0bTokenSeries\x12\x0f\n\x07pattern\x18\x01 \x01(\t\x12\r\n\x05\x66irst\x18\x02 \x01(\r\x12\r\n\x05\x63ount\x18\x03 \x01(\r\"E\n\x08JobStart\x12\r\n\x05token\x18\x01 \x01(\t\x12*\n\x07\x65lapsed\x18\x02 \x01(\x0b\x32\x19.google.protobuf.Duration\"+\n\x0bJobProgress\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x0c\"\x8f\x02\n\nJobOutcome\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x04\x64one\x18\x02 \x01(\x0cH\x00\x12\x1d\n\x13\x64one_without_result\x18\x03 \x01(\tH\x00\x12\x10\n\x06\x66\x61iled\x18\x04 \x01(\tH\x00\x12\x12\n\x08rejected\x18\x05 \x01(\tH\x00\x12-\n\x08released\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12(\n\x06parked\x18\x08 \x01(\x0b\x32\x16.slotcast.v1.ParkedJobH\x00\x12-\n\x07\x66\x61ilure\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.JobFailureH\x01\x88\x01\x01\x42\t\n\x07outcomeB\n\n\x08_failure\"\xd2\x02\n\x16JobServiceWorkResponse\x12\x11\n\tconfirmed\x18\x01 \x03(\t\x12/\n\tcancelled\x18\x02 \x03(\x0b\x32\x1c.slotcast.v1.JobCancellation\x12$\n\x04jobs\x18\x03 \x03(\x0b\x32\x16.slotcast.v1.LeasedJob\x12\'\n\x04ping\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05ready\x18\x05 \x01(\x08\x12\x10\n\x08warnings\x18\x06 \x03(\t\x12\x12\n\npartitions\x18\x07 \x03(\r\x12\x32\n\x10\x63onfirmed_series\x18\x08 \x03(\x0b\x32\x18.slotcast.v1.TokenSeries\x12&\n\x05\x63\x65lls\x18\t \x03(\x0b\x32\x17.slotcast.v1.CellAnswer\x12\x14\n\x0cserves_cells\x18\n \x01(\x08\"\x93\x02\n\tLeasedJob\x12\r\n\x05token\x18\x01 \x01(\t\x12\r\n\x05queue\x18\x02 \x01(\t\x12\r\n\x05\x65ntry\x18\x03 \x01(\t\x12\n\n\x02id\x18\x04 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x05 \x01(\x0c\x12\x10\n\x08\x64\x65livery\x18\x06 \x01(\r\x12\x13\n\x0bkeep_result\x18\x07 \x01(\x08\x12\"\n\x06\x66ields\x18\x08 \x03(\x0b\x32\x12.slotcast.v1.Field\x12*\n\x07timeout\x18\t \x01(\x0b\x32\x19.google.protobuf.Duration\x12)\n\x06series\x18\n \x01(\x0b\x32\x19.slotcast.v1.PackedFields\x12\r\n\x05\x66irst\x18\x0b \x01(\r\x12\x0e\n\x06tenant\x18\x0c \x01(\t\"0\n\x0fJobCancellation\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0e\n\x06reason\x18\x02 \x01(\t\"\xe7\x01\n\x0b\x43\x65llRequest\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0c\n\x04\x63\x61ll\x18\x02 \x01(\r\x12\x0c\n\x04name\x18\x03 \x01(\t\x12\x0e\n\x04step\x18\x04 \x01(\x08H\x00\x12\x10\n\x06result\x18\x05 \x01(\x0cH\x00\x12*\n\x05sleep\x18\x06 \x01(\x0b\x32\x19.google.protobuf.DurationH\x00\x12)\n\x06signal\x18\x07 \x01(\x0b\x32\x17.slotcast.v1.SignalWaitH\x00\x12,\n\x08\x63hildren\x18\x08 \x01(\x0b\x32\x18.slotcast.v1.NewChildrenH\x00\x42\x06\n\x04kind\"8\n\nSignalWait\x12*\n\x07timeout\x18\x01 \x01(\x0b\x32\x19.google.protobuf.Duration\"\x93\x01\n\x0bNewChildren\x12\r\n\x05queue\x18\x01 \x01(\t\x12!\n\x04jobs\x18\x02 \x03(\x0b\x32\x13.slotcast.v1.NewJob\x12*\n\x07timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\x17\n\npartitions\x18\x04 \x01(\rH\x00\x88\x01\x01\x42\r\n\x0b_partitions\"\xcd\x01\n\nCellAnswer\x12\r\n\x05token\x18\x01 \x01(\t\x12\x0c\n\x04\x63\x61ll\x18\x02 \x01(\r\x12\x0f\n\x05value\x18\x03 \x01(\x0cH\x00\x12\x0f\n\x05\x65mpty\x18\x04 \x01(\x08H\x00\x12\x0e\n\x04park\x18\x05 \x01(\x08H\x00\x12.\n\x08\x63hildren\x18\x06 \x01(\x0b\x32\x1a.slotcast.v1.ChildOutcomesH\x00\x12#\n\x05\x65rror\x18\x07 \x01(\x0b\x32\x12.slotcast.v1.ErrorH\x00\x12\x11\n\tpermanent\x18\x08 \x01(\x08\x42\x08\n\x06\x61nswer\"j\n\rChildOutcomes\x12\r\n\x05\x66irst\x18\x01 \x01(\r\x12+\n\x08outcomes\x18\x02 \x03(\x0b\x32\x19.slotcast.v1.ChildOutcome\x12\x0c\n\x04more\x18\x03 \x01(\x08\x12\x0f\n\x07\x66\x61ilure\x18\x04 \x01(\t\"H\n\x0c\x43hildOutcome\x12\r\n\x05state\x18\x01 \x01(\t\x12\x0e\n\x06result\x18\x02 \x01(\x0c\x12\r\n\x05\x65rror\x18\x03 \x01(\t\x12\n\n\x02id\x18\x04 \x01(\t\"\x1a\n\tParkedJob\x12\r\n\x05\x63\x65lls\x18\x01 \x03(\tb\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'slotcast.v1.work_pb2', _globals)
 if _descriptor._USE_C_DESCRIPTORS == False:
   DESCRIPTOR._options = None
-  _globals['_JOBSERVICEWORKREQUEST']._serialized_start=121
-  _globals['_JOBSERVICEWORKREQUEST']._serialized_end=380
-  _globals['_WORKOPEN']._serialized_start=383
-  _globals['_WORKOPEN']._serialized_end=664
-  _globals['_TOKENSERIES']._serialized_start=666
-  _globals['_TOKENSERIES']._serialized_end=726
-  _globals['_JOBSTART']._serialized_start=728
-  _globals['_JOBSTART']._serialized_end=797
-  _globals['_JOBPROGRESS']._serialized_start=799
-  _globals['_JOBPROGRESS']._serialized_end=842
-  _globals['_JOBOUTCOME']._serialized_start=845
-  _globals['_JOBOUTCOME']._serialized_end=1074
-  _globals['_JOBSERVICEWORKRESPONSE']._serialized_start=1077
-  _globals['_JOBSERVICEWORKRESPONSE']._serialized_end=1353
-  _globals['_LEASEDJOB']._serialized_start=1356
-  _globals['_LEASEDJOB']._serialized_end=1631
-  _globals['_JOBCANCELLATION']._serialized_start=1633
-  _globals['_JOBCANCELLATION']._serialized_end=1681
+  _globals['_JOBSERVICEWORKREQUEST']._serialized_start=146
+  _globals['_JOBSERVICEWORKREQUEST']._serialized_end=446
+  _globals['_WORKOPEN']._serialized_start=449
+  _globals['_WORKOPEN']._serialized_end=751
+  _globals['_TOKENSERIES']._serialized_start=753
+  _globals['_TOKENSERIES']._serialized_end=813
+  _globals['_JOBSTART']._serialized_start=815
+  _globals['_JOBSTART']._serialized_end=884
+  _globals['_JOBPROGRESS']._serialized_start=886
+  _globals['_JOBPROGRESS']._serialized_end=929
+  _globals['_JOBOUTCOME']._serialized_start=932
+  _globals['_JOBOUTCOME']._serialized_end=1203
+  _globals['_JOBSERVICEWORKRESPONSE']._serialized_start=1206
+  _globals['_JOBSERVICEWORKRESPONSE']._serialized_end=1544
+  _globals['_LEASEDJOB']._serialized_start=1547
+  _globals['_LEASEDJOB']._serialized_end=1822
+  _globals['_JOBCANCELLATION']._serialized_start=1824
+  _globals['_JOBCANCELLATION']._serialized_end=1872
+  _globals['_CELLREQUEST']._serialized_start=1875
+  _globals['_CELLREQUEST']._serialized_end=2106
+  _globals['_SIGNALWAIT']._serialized_start=2108
+  _globals['_SIGNALWAIT']._serialized_end=2164
+  _globals['_NEWCHILDREN']._serialized_start=2167
+  _globals['_NEWCHILDREN']._serialized_end=2314
+  _globals['_CELLANSWER']._serialized_start=2317
+  _globals['_CELLANSWER']._serialized_end=2522
+  _globals['_CHILDOUTCOMES']._serialized_start=2524
+  _globals['_CHILDOUTCOMES']._serialized_end=2630
+  _globals['_CHILDOUTCOME']._serialized_start=2632
+  _globals['_CHILDOUTCOME']._serialized_end=2704
+  _globals['_PARKEDJOB']._serialized_start=2706
+  _globals['_PARKEDJOB']._serialized_end=2732
 # @@protoc_insertion_point(module_scope)

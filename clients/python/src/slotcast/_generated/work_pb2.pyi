@@ -1,5 +1,6 @@
 from google.protobuf import duration_pb2 as _duration_pb2
 from . import job_pb2 as _job_pb2
+from . import reply_pb2 as _reply_pb2
 from . import stream_pb2 as _stream_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
@@ -9,7 +10,7 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobServiceWorkRequest(_message.Message):
-    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started", "done")
+    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started", "done", "cells")
     OPEN_FIELD_NUMBER: _ClassVar[int]
     RUNNING_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
@@ -17,6 +18,7 @@ class JobServiceWorkRequest(_message.Message):
     DRAIN_FIELD_NUMBER: _ClassVar[int]
     STARTED_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
+    CELLS_FIELD_NUMBER: _ClassVar[int]
     open: WorkOpen
     running: _containers.RepeatedScalarFieldContainer[str]
     progress: _containers.RepeatedCompositeFieldContainer[JobProgress]
@@ -24,10 +26,11 @@ class JobServiceWorkRequest(_message.Message):
     drain: bool
     started: _containers.RepeatedCompositeFieldContainer[JobStart]
     done: _containers.RepeatedCompositeFieldContainer[TokenSeries]
-    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ...) -> None: ...
+    cells: _containers.RepeatedCompositeFieldContainer[CellRequest]
+    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellRequest, _Mapping]]] = ...) -> None: ...
 
 class WorkOpen(_message.Message):
-    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series", "takes_full_series")
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series", "takes_full_series", "takes_cells")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
@@ -41,6 +44,7 @@ class WorkOpen(_message.Message):
     REPORTS_STARTS_FIELD_NUMBER: _ClassVar[int]
     TAKES_SERIES_FIELD_NUMBER: _ClassVar[int]
     TAKES_FULL_SERIES_FIELD_NUMBER: _ClassVar[int]
+    TAKES_CELLS_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     group: str
     worker: str
@@ -54,7 +58,8 @@ class WorkOpen(_message.Message):
     reports_starts: bool
     takes_series: bool
     takes_full_series: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ..., reports_starts: bool = ..., takes_series: bool = ..., takes_full_series: bool = ...) -> None: ...
+    takes_cells: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ..., reports_starts: bool = ..., takes_series: bool = ..., takes_full_series: bool = ..., takes_cells: bool = ...) -> None: ...
 
 class TokenSeries(_message.Message):
     __slots__ = ("pattern", "first", "count")
@@ -83,13 +88,14 @@ class JobProgress(_message.Message):
     def __init__(self, token: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class JobOutcome(_message.Message):
-    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "failure")
+    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "parked", "failure")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
     DONE_WITHOUT_RESULT_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]
     REJECTED_FIELD_NUMBER: _ClassVar[int]
     RELEASED_FIELD_NUMBER: _ClassVar[int]
+    PARKED_FIELD_NUMBER: _ClassVar[int]
     FAILURE_FIELD_NUMBER: _ClassVar[int]
     token: str
     done: bytes
@@ -97,11 +103,12 @@ class JobOutcome(_message.Message):
     failed: str
     rejected: str
     released: _duration_pb2.Duration
+    parked: ParkedJob
     failure: _job_pb2.JobFailure
-    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
-    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions", "confirmed_series")
+    __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions", "confirmed_series", "cells", "serves_cells")
     CONFIRMED_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
@@ -110,6 +117,8 @@ class JobServiceWorkResponse(_message.Message):
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     CONFIRMED_SERIES_FIELD_NUMBER: _ClassVar[int]
+    CELLS_FIELD_NUMBER: _ClassVar[int]
+    SERVES_CELLS_FIELD_NUMBER: _ClassVar[int]
     confirmed: _containers.RepeatedScalarFieldContainer[str]
     cancelled: _containers.RepeatedCompositeFieldContainer[JobCancellation]
     jobs: _containers.RepeatedCompositeFieldContainer[LeasedJob]
@@ -118,7 +127,9 @@ class JobServiceWorkResponse(_message.Message):
     warnings: _containers.RepeatedScalarFieldContainer[str]
     partitions: _containers.RepeatedScalarFieldContainer[int]
     confirmed_series: _containers.RepeatedCompositeFieldContainer[TokenSeries]
-    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ...) -> None: ...
+    cells: _containers.RepeatedCompositeFieldContainer[CellAnswer]
+    serves_cells: bool
+    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellAnswer, _Mapping]]] = ..., serves_cells: bool = ...) -> None: ...
 
 class LeasedJob(_message.Message):
     __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant")
@@ -155,3 +166,91 @@ class JobCancellation(_message.Message):
     token: str
     reason: str
     def __init__(self, token: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...
+
+class CellRequest(_message.Message):
+    __slots__ = ("token", "call", "name", "step", "result", "sleep", "signal", "children")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    CALL_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    STEP_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    SLEEP_FIELD_NUMBER: _ClassVar[int]
+    SIGNAL_FIELD_NUMBER: _ClassVar[int]
+    CHILDREN_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    call: int
+    name: str
+    step: bool
+    result: bytes
+    sleep: _duration_pb2.Duration
+    signal: SignalWait
+    children: NewChildren
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: bool = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ...) -> None: ...
+
+class SignalWait(_message.Message):
+    __slots__ = ("timeout",)
+    TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    timeout: _duration_pb2.Duration
+    def __init__(self, timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+
+class NewChildren(_message.Message):
+    __slots__ = ("queue", "jobs", "timeout", "partitions")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.NewJob]
+    timeout: _duration_pb2.Duration
+    partitions: int
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., partitions: _Optional[int] = ...) -> None: ...
+
+class CellAnswer(_message.Message):
+    __slots__ = ("token", "call", "value", "empty", "park", "children", "error", "permanent")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    CALL_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    EMPTY_FIELD_NUMBER: _ClassVar[int]
+    PARK_FIELD_NUMBER: _ClassVar[int]
+    CHILDREN_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    PERMANENT_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    call: int
+    value: bytes
+    empty: bool
+    park: bool
+    children: ChildOutcomes
+    error: _reply_pb2.Error
+    permanent: bool
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: bool = ..., park: bool = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., permanent: bool = ...) -> None: ...
+
+class ChildOutcomes(_message.Message):
+    __slots__ = ("first", "outcomes", "more", "failure")
+    FIRST_FIELD_NUMBER: _ClassVar[int]
+    OUTCOMES_FIELD_NUMBER: _ClassVar[int]
+    MORE_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
+    first: int
+    outcomes: _containers.RepeatedCompositeFieldContainer[ChildOutcome]
+    more: bool
+    failure: str
+    def __init__(self, first: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[ChildOutcome, _Mapping]]] = ..., more: bool = ..., failure: _Optional[str] = ...) -> None: ...
+
+class ChildOutcome(_message.Message):
+    __slots__ = ("state", "result", "error", "id")
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    RESULT_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    state: str
+    result: bytes
+    error: str
+    id: str
+    def __init__(self, state: _Optional[str] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., id: _Optional[str] = ...) -> None: ...
+
+class ParkedJob(_message.Message):
+    __slots__ = ("cells",)
+    CELLS_FIELD_NUMBER: _ClassVar[int]
+    cells: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, cells: _Optional[_Iterable[str]] = ...) -> None: ...

@@ -9,15 +9,17 @@ from dataclasses import dataclass
 from typing import Any, Unpack
 
 from .. import _queue, _worker
-from .._arguments import Duration, check_callable, text_name
+from .._arguments import Duration, Name, check_callable, text_name
 from .._attempt import Attempt, released
 from .._errors import UnrecoverableError, is_retry_later, log
 from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState, TenantInfo
+from .._job_name import JobName
+from .._journal import ChildKeywords, QueueHandle, answer_in_thread, results_of, value_of
 from .._new_job import AddKeywords, NewJob, check_keywords
-from .._outbox import TABLE, Transaction
+from .._outbox import TABLE, Transaction, removal_row, signal_row
 from .._process import end_if_child
 from .._router import Added
 from .._settings import GROUP, QueueSettings
@@ -37,6 +39,37 @@ class Job(BaseJob[Data]):
     def progress(self, value: object) -> None:
         """Stores up to 1 KiB of JSON for `get`, if the job has an `id`. It does not wait for the node."""
         call(self._report, value)
+
+    def step(self, name: str, function: Callable[[], object]) -> Any:
+        """Runs `function` unless an earlier attempt has stored its result, and returns that result as JSON has kept it.
+
+        If `function` raises, nothing is stored. It may run more than once, as after a crash.
+        """
+        return self._journal().step_in_thread(name, function)
+
+    def sleep(self, name: str, duration: Duration) -> None:
+        """Parks the job until `duration` has passed since the first attempt came here."""
+        answer_in_thread(self._journal().sleep(name, duration))
+
+    def wait_for(self, name: str, timeout: Duration | None = None, *, default: object = None) -> Any:
+        """Parks the job until it has the signal `name`, and returns its value. After `timeout` it returns `default`."""
+        return value_of(answer_in_thread(self._journal().wait_for(name, timeout)), default)
+
+    def children(
+        self,
+        name: str,
+        queue: QueueHandle | Name,
+        items: Iterable[object],
+        *,
+        wait_timeout: Duration | None = None,
+        **options: Unpack[ChildKeywords],
+    ) -> list[Any]:
+        """Adds a job for each item once, parks until all have ended, and returns their results in order.
+
+        An item is data, or a `NewJob` whose options win over `options`. There, `timeout` is the time limit of each
+        child, whereas `wait_timeout` limits the whole wait. Raises `ChildrenFailed` unless all children are done.
+        """
+        return results_of(answer_in_thread(self._journal().children(name, queue, items, wait_timeout, options)))
 
 
 class Worker(Rooted[_worker.Worker], Closing[_worker.Worker]):
@@ -60,6 +93,7 @@ class Queue(Face[_queue.Queue[Data]]):
     schedules = blocking(_queue.Queue[Any].schedules)
     retry = blocking(_queue.Queue[Any].retry)
     remove = blocking(_queue.Queue[Any].remove)
+    signal = blocking(_queue.Queue[Any].signal)
     retry_all = blocking(_queue.Queue[Any].retry_all)
     remove_all = blocking(_queue.Queue[Any].remove_all)
     remove_schedule = blocking(_queue.Queue[Any].remove_schedule)
@@ -94,6 +128,26 @@ class Queue(Face[_queue.Queue[Data]]):
     ) -> str:
         transaction = Transaction(db, table)
         return self._core._insertion(data, misplaced, options).run(transaction)
+
+    @like(_queue.Queue[Any].signal_in_transaction)
+    def signal_in_transaction(
+        self,
+        db: object,
+        /,
+        job: JobName,
+        name: str,
+        value: object = True,
+        *,
+        tenant: str | None = None,
+        table: str = TABLE,
+    ) -> None:
+        Transaction(db, table).insert_blocking(signal_row(self._core._locator, job, tenant, name, value))
+
+    @like(_queue.Queue[Any].remove_in_transaction)
+    def remove_in_transaction(
+        self, db: object, /, job: JobName, *, tenant: str | None = None, table: str = TABLE
+    ) -> None:
+        Transaction(db, table).insert_blocking(removal_row(self._core._locator, job, tenant))
 
     @like(_queue.Queue[Any].run)
     def run(self, /, data: object, *misplaced: object, wait: Duration = 30, **options: Any) -> Any:
@@ -183,7 +237,11 @@ def start_worker(
             try:
                 result = wrapped(job)
             finally:
-                attempt.stop_clock()
+                try:
+                    if attempt.journal:
+                        attempt.journal.settle_thread()
+                finally:
+                    attempt.stop_clock()
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(_NEEDS_AIO)
@@ -191,7 +249,7 @@ def start_worker(
             end_if_child(attempt.lease.call.pid, error)
             outcome = raised(error)
             try:
-                if not is_retry_later(error):
+                if not is_retry_later(error) and not attempt.is_parked:
                     context = contextvars.copy_context() if attempt.failed_in is None else attempt.failed_in
                     context.run(report, error, job)
             except BaseException:

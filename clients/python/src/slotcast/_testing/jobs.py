@@ -2,14 +2,16 @@
 
 import asyncio
 import threading
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, get_args
+from typing import Any, Self, get_args
 
 from .. import _job, _json
 from .._arguments import text_name, whole
 from .._attempt import LostReason
 from .._job import BaseJob, Data
 from .._sync.jobs import Job
+from .journal import Asked, TestJournal
 
 _ENTRY_ID = "1-0"
 
@@ -24,6 +26,19 @@ class _Recording(BaseJob[Data]):
     @property
     def lost_reason(self) -> LostReason | None:
         return vars(self).get("_lost_reason")
+
+    @property
+    def asked(self) -> list[Asked]:
+        """The handler's calls of `step`, `sleep`, `wait_for` and `children`, in their order."""
+        return self._journal().asked
+
+    def _journal(self) -> TestJournal:
+        journal: TestJournal = vars(self).setdefault("_answers", TestJournal({}, {}))
+        return journal
+
+    def _given(self, signals: Mapping[str, object] | None, children: Mapping[str, Sequence[object]] | None) -> Self:
+        vars(self)["_answers"] = TestJournal(signals or {}, children or {})
+        return self
 
     def _lose(self, reason: LostReason) -> None:
         if reason not in get_args(LostReason):
@@ -69,10 +84,18 @@ def job(
     delivery: int = 1,
     context: object = None,
     tenant: str | None = None,
+    signals: Mapping[str, object] | None = None,
+    children: Mapping[str, Sequence[object]] | None = None,
 ) -> TestJob[Data]:
-    """A job for a handler that runs in a thread. It gets `data` as it is, so pass what the validator would return."""
+    """A job for a handler that runs in a thread. It gets `data` as it is, so pass what the validator would return.
+
+    Its steps run and its sleeps end at once. `signals` has the value for each name. `children` has a list for each
+    name, with a result, an exception or a `ChildOutcome` for each child. A wait for another signal times out if it has
+    a timeout. Any other wait raises `Parked`.
+    """
     _check(id, queue, delivery, tenant)
-    return TestJob(data, id, _ENTRY_ID, delivery, context, threading.Event(), queue=queue, tenant=tenant)
+    made = TestJob(data, id, _ENTRY_ID, delivery, context, threading.Event(), queue=queue, tenant=tenant)
+    return made._given(signals, children)
 
 
 def aio_job(
@@ -83,10 +106,13 @@ def aio_job(
     delivery: int = 1,
     context: object = None,
     tenant: str | None = None,
+    signals: Mapping[str, object] | None = None,
+    children: Mapping[str, Sequence[object]] | None = None,
 ) -> AioTestJob[Data]:
     """Like `job`, for a handler of `slotcast.aio`."""
     _check(id, queue, delivery, tenant)
-    return AioTestJob(data, id, _ENTRY_ID, delivery, context, asyncio.Event(), queue=queue, tenant=tenant)
+    made = AioTestJob(data, id, _ENTRY_ID, delivery, context, asyncio.Event(), queue=queue, tenant=tenant)
+    return made._given(signals, children)
 
 
 def _check(id: str, queue: str, delivery: int, tenant: str | None) -> None:
