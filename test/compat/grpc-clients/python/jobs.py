@@ -253,6 +253,7 @@ def wait(client: slotcast.Client | slotcast.aio.Client, job: AnyJob, item: Order
         return job.sleep(item["sleep"], item["ms"] / 1000)
     if "waitFor" in item:
         return job.wait_for(item["waitFor"], timeout)
+    traceparent.set(job.context)
     jobs = [slotcast.NewJob(each["data"], **options_of(each)) for each in item["jobs"]]
     return job.children(
         item["children"], client.queue(item["queue"], **handle_options(item)), jobs, wait_timeout=timeout
