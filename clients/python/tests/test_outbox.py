@@ -148,6 +148,30 @@ def test_a_row_has_every_option(db: Any, mail: slotcast.Queue[Any]) -> None:
     ]
 
 
+async def test_a_signal_and_a_removal_are_rows(db: Any, mail: slotcast.Queue[Any]) -> None:
+    mail.signal_in_transaction(db, "a", "go")
+    mail.remove_in_transaction(db, "a")
+    async with slotcast.aio.connect(NOWHERE, lazy=True) as client:
+        queue = client.queue("wide", partitions=4)
+        await queue.signal_in_transaction(db, "b", "é", DATA, tenant="ë")
+        await queue.remove_in_transaction(db, "b", tenant="ë", table="public.slotcast_outbox")
+    bad: dict[str, tuple[str, str, object]] = {
+        "id has a NUL": ("\0", "go", 1),
+        "must not be empty": ("a", "", 1),
+        "at most 256 bytes": ("a", "é" * 129, 1),
+        "the limit is 1048576": ("a", "go", "x" * 2**20),
+    }
+    for message, arguments in bad.items():
+        with pytest.raises(ValueError, match=message):
+            mail.signal_in_transaction(db, *arguments)
+    assert rows(db, "queue, id, data, data IS NULL AS lacks_data, options") == [
+        ("mail", "a", True, False, {"signal": "go"}),
+        ("mail", "a", None, False, {"remove": True}),
+        ("wide", "b", DATA, False, {"signal": "é", "tenant": "ë", "partitions": 4}),
+        ("wide", "b", None, False, {"remove": True, "tenant": "ë", "partitions": 4}),
+    ]
+
+
 def test_a_bad_job_leaves_the_transaction_usable(db: Any, mail: slotcast.Queue[Any]) -> None:
     bad: dict[str, dict[str, Any]] = {
         "id has a NUL": {"id": "\0"},

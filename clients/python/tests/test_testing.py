@@ -40,6 +40,46 @@ def test_an_asyncio_job_does_the_same() -> None:
     assert (asyncio.run(cancel_it()), job.reported) == ("removed", ["half"])
 
 
+def fulfil(job: slotcast.Job[list[int]]) -> object:
+    paid = job.step("charge", lambda: (1, 2))
+    labels = job.children("print", "printing", job.data, order="one", wait_timeout=5)
+    job.sleep("cool-off", 3600)
+    return paid, labels, job.wait_for("optional", 60, default="none"), job.wait_for("approval")
+
+
+def test_a_job_runs_steps_and_takes_signals_and_children_from_the_test() -> None:
+    job = testing.job([7], signals={"approval": {"by": "ann"}}, children={"print": ["label"]})
+    assert fulfil(job) == ([1, 2], ["label"], "none", {"by": "ann"})
+    assert job.asked == [
+        testing.Asked("step", "charge"),
+        testing.Asked("children", "print", 5, "printing", [slotcast.NewJob(7, order="one")]),
+        testing.Asked("sleep", "cool-off", 3600),
+        testing.Asked("signal", "optional", 60),
+        testing.Asked("signal", "approval"),
+    ]
+    for job, name in (testing.job([7]), "print"), (testing.job(list[int]()), "approval"):
+        with pytest.raises(slotcast.Parked):
+            fulfil(job)
+        assert job.asked[-1].name == name
+    with pytest.raises(ValueError, match="has 2 children named 'print', but the test has given 1"):
+        fulfil(testing.job([7, 8], children={"print": [1]}))
+
+
+def test_an_asyncio_job_has_steps_and_failed_children() -> None:
+    async def handle(job: slotcast.aio.Job[None]) -> object:
+        return await job.children("c", "kids", await job.step("list", lambda: asyncio.sleep(0, (1, 2, 3))))
+
+    job = testing.aio_job(None, children={"c": [1, OSError("no paper"), slotcast.ChildOutcome(state="removed")]})
+    with pytest.raises(slotcast.ChildrenFailed, match=r"2 of the 3 children.*no paper") as failed:
+        asyncio.run(handle(job))
+    assert [(each.state, each.result) for each in failed.value.outcomes] == [
+        ("done", 1),
+        ("dead", None),
+        ("removed", None),
+    ]
+    assert [each.data for each in job.asked[1].jobs] == [1, 2, 3]
+
+
 def test_a_job_refuses_what_a_real_one_would() -> None:
     with pytest.raises(ValueError, match="the limit is 1024"):
         testing.job(1).progress("x" * 1024)
