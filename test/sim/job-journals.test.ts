@@ -225,7 +225,7 @@ test('each mistake is a permanent error that names its cause', () => {
     twice: [[step('a', () => 1), step('a', () => 2)], /name twice/],
     kind: [[step('go', () => 1)], /for a signal, so it cannot name a step/],
     empty: [[sleep('', 1)], /1 to 256 bytes/],
-    negative: [[sleep('a', -1)], /time of a sleep/],
+    long: [[sleep('past', -1), sleep('a', 2 ** 50)], /time of a sleep/],
     large: [[step('a', () => 'x'.repeat(1024 * 1024))], /at most 1048576 bytes/],
     many: [Array.from({ length: 1_001 }, (_, i) => step(`s${i}`, () => i)), /at most 1000 steps/],
   }
@@ -240,6 +240,7 @@ test('each mistake is a permanent error that names its cause', () => {
     assert.match(job.error, error)
     assert.equal(job.deliveries, 1)
   }
+  assert.equal(site.job('long').cells[0].state, 'done')
   assert.equal(site.job('many').cells.length, 1_000)
   assert.match(site.signal('many', 'more', 1).text, /at most 1000 steps/)
   assert.match(site.signal('twice', 'a', 1).text, /for a step, so it cannot name a signal/)

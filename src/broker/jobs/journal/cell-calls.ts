@@ -26,7 +26,7 @@ import {
   permanent,
 } from './cell-messages.ts'
 import type { CellSender } from './cell-sender.ts'
-import { type CellCall, ChildrenCall, childrenFault } from './children-call.ts'
+import { type CellCall, ChildrenCall, childrenFault, timeWord } from './children-call.ts'
 
 /** A result that finds no memory is sent again after this time. */
 const FULL_RETRY_MS: Ms = 250
@@ -145,12 +145,16 @@ export class CellCalls {
   }
 }
 
+function timeFault(what: string, ms: Ms | undefined): ErrorReply | null {
+  return rangeFault(what, Math.max(0, ms ?? 0), 0)
+}
+
 function argumentFault(request: CellRequest, { commands }: LinkHost): ErrorReply | null {
   if (request.kind === 'result') return valueFault(request.value.length)
-  if (request.kind === 'sleep') return rangeFault('the time of a sleep in ms', request.ms, 0)
+  if (request.kind === 'sleep') return timeFault('the time of a sleep in ms', request.ms)
   if (request.kind === 'step') return null
   return (
-    rangeFault('the timeout in ms', request.timeoutMs, 0) ??
+    timeFault('the timeout in ms', request.timeoutMs) ??
     (request.kind === 'children' ? childrenFault(commands, request) : null)
   )
 }
@@ -172,6 +176,6 @@ function serve(request: CellRequest, call: CellCall): void {
     call.ask(null, items => {
       const ms = request.kind === 'sleep' ? request.ms : request.timeoutMs
       if (['done', 'timeout'].includes(textIn(items[0]))) conclude(items)
-      else call.ask(String(ms ?? ''), conclude)
+      else call.ask(timeWord(ms), conclude)
     })
 }

@@ -3,6 +3,7 @@
 // The node opens the cell, adds the children, and seals it. Whenever the handler asks again before they have all
 // ended, it looks up those that have not reported. So it finishes what a crash has left undone, and finds lost ones.
 
+import type { Ms } from '../../../base/types.ts'
 import { crc32 } from '@node-rs/crc32'
 import { limits } from '../../../base/limits.ts'
 import { isError } from '../../../machine/command.ts'
@@ -67,6 +68,11 @@ type OpenCell = Readonly<Record<'state' | 'queue' | 'token' | 'marks', string>> 
   readonly phase: ChildrenPhase
   readonly tenant: Buffer
   readonly parent: Buffer
+}
+
+/** A handler that waits until a date asks for a negative time when it runs again, so that counts as over. */
+export function timeWord(ms: Ms | undefined): string {
+  return ms === undefined ? '' : String(Math.max(0, ms))
 }
 
 function cellIn(items: readonly Reply[]): OpenCell {
@@ -158,10 +164,10 @@ export class ChildrenCall {
   }
 
   #open(layout: Layout): void {
-    const { queue, jobs, timeoutMs = '' } = this.#request
+    const { queue, jobs, timeoutMs } = this.#request
     const token = Buffer.from(this.#commands.ports.random.bytes(TOKEN_BYTES)).toString('hex')
     const digest = this.#digest()
-    this.#call.ask(`${timeoutMs} ${jobs.length} ${digest} ${token} ${queue}`, items => {
+    this.#call.ask(`${timeWord(timeoutMs)} ${jobs.length} ${digest} ${token} ${queue}`, items => {
       const cell = cellIn(items)
       const isSame =
         cell.queue === queue && cell.marks.length === jobs.length && cell.digest === digest

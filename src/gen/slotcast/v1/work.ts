@@ -238,7 +238,10 @@ export interface CellRequest {
     /** The function has returned this JSON of at most 1 MiB, or nothing. The answer is the `value` that is stored. */
     { $case: "result"; value: Buffer }
     | //
-    /** Sleeps for this time from the first request on. The answer is `empty` once it is over. */
+    /**
+     * Sleeps for this time from the first request on. The answer is `empty` once it is over. Here and in
+     * the timeouts below, a negative time counts as zero.
+     */
     { $case: "sleep"; value: Duration }
     | //
     /** Waits for the signal with the cell's name. The answer is its `value`, or `empty` after the timeout. */
