@@ -68,8 +68,9 @@ export function wake({ state, key, stream, at }: DeliveryStep, journal: Journal,
   row.awaitsMany = false
   journal.save()
   const group = place.stream === 'queue' ? stream.groups.get(WORKERS) : undefined
-  if (!group?.pending.seek(place.entryId) || group.retryAtHere() === 0) return
-  group.releaseHere(place.entryId, group.pending.wide(PENDING_COUNT))
+  if (!group?.pending.seek(place.entryId) || group.retryAtHere() <= at.now) return
+  // The time stays in the row, and tells how long the job has waited for a worker (ages.ts).
+  group.releaseHere(place.entryId, group.pending.wide(PENDING_COUNT), at.now)
   state.wake(key)
   // A rate or a pause may hold the job back, and then the alarm must know when they end.
   state.alarms.advance(key, at.now)
