@@ -7,7 +7,14 @@ import type { Labels } from '../../base/metrics.ts'
 import { partitionOfKey } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import type { JobIds } from '../../machine/queue-monitor/job-ids.ts'
-import { figuresOf, type GroupFigures, roughNextId } from '../../machine/stream/delivery/figures.ts'
+import {
+  figuresOf,
+  type GroupFigures,
+  oldestAgeOf,
+  roughNextId,
+} from '../../machine/stream/delivery/figures.ts'
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import type { Stream } from '../../machine/stream/stream.ts'
 import { activeTenantsOf } from '../../machine/stream/tenants/configuring.ts'
 import type { BrokerContext } from '../broker-context.ts'
 import { type BacklogFigures, backlogsOf } from './backlog-figures.ts'
@@ -46,6 +53,7 @@ type Choice = {
 type GroupSample = {
   readonly labels: Labels
   readonly row: TrackedGroup
+  readonly stream: Stream
   readonly now: Ms
   readonly stuckAfter: Ms
   /** Null: the group is plain. */
@@ -71,11 +79,21 @@ type Scrape = {
 type Family<S> = readonly [string, string, (sample: S) => number | undefined]
 
 const OF_GROUPS: readonly Family<GroupSample>[] = [
-  ['lag', 'Entries that a group has yet to receive.', ({ row }) => row.lag],
+  [
+    'lag',
+    'Entries that a group has yet to receive, without those held behind parked jobs.',
+    ({ row }) => row.activeLag,
+  ],
   [
     'pending',
-    'Entries that a group has delivered and that are not acknowledged.',
-    ({ row }) => row.pending,
+    'Entries that a group has delivered and that are not acknowledged, without parked jobs.',
+    ({ row }) => Math.max(0, row.pending - row.survey.parked),
+  ],
+  [
+    'parked',
+    'Jobs that wait for a time, a signal or their children.',
+    ({ row, stream }) =>
+      row.name === WORKERS && stream.queue?.journals ? row.survey.parked : undefined,
   ],
   [
     'oldest_pending_seconds',
@@ -116,17 +134,21 @@ const OF_GROUPS: readonly Family<GroupSample>[] = [
   [
     'oldest_seconds',
     'Age of the oldest entry that a managed group has not settled.',
-    ({ figures, row, now }) =>
+    ({ figures, row: { group, tenants }, stream, now }) =>
       figures === null
         ? undefined
-        : Math.max(0, figures.oldest, now - (row.tenants?.oldestAt ?? NEVER)) / SECOND_MS,
+        : Math.max(
+            0,
+            oldestAgeOf({ stream, group }, now, roughNextId(stream, group)),
+            now - (tenants?.oldestAt ?? NEVER),
+          ) / SECOND_MS,
   ],
   ['tenants', 'Tenants that have waiting or running jobs.', ({ row }) => row.tenants?.count],
   ['tenants_paused', 'Paused tenants that have such jobs.', ({ row }) => row.tenants?.paused],
   [
     'limited',
     'The part of the lag that the pause, rate or concurrency of tenants keeps from starting now.',
-    ({ row }) => (row.tenants === null ? undefined : row.lag - row.startableLag),
+    ({ row }) => (row.tenants === null ? undefined : row.activeLag - row.startableLag),
   ],
 ]
 
@@ -230,15 +252,20 @@ class Scraper {
         const tracker = trackerOf(database, key)
         const tracked = tracker?.streams.get(key)
         if (tracker === undefined || tracked === undefined) return []
-        const figures =
-          group.management &&
-          figuresOf(tracker.keyspace, tracked, name, group, now, roughNextId(tracked.stream, group))
+        const figures = group.management && figuresOf(tracker.keyspace, key, name, group, now)
         const labels = {
           ...keyLabels(key, tracked.stream),
           group: labelOf(name),
           ...databaseLabel(database),
         }
-        return { labels, row, now, figures, stuckAfter: settings.stuckAfter }
+        return {
+          labels,
+          row,
+          stream: tracked.stream,
+          now,
+          figures,
+          stuckAfter: settings.stuckAfter,
+        }
       }),
       queues: keys.flatMap(qualified => {
         const [database, key] = [databaseOf(qualified), bareKey(qualified)]

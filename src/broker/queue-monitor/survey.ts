@@ -6,6 +6,8 @@ import type { Ms } from '../../base/types.ts'
 import { ELECTION_GRACE_MS } from '../../machine/stream/delivery/leases.ts'
 import type { Consumer, Group } from '../../machine/stream/groups/group.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../machine/stream/groups/pending.ts'
+import { isParkedHere, journalsIn } from '../../machine/stream/journal/ages.ts'
+import { attemptsOf, type InGroup } from '../../machine/stream/journal/attempts.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
 import type { LongJobs } from './long-jobs.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
@@ -16,6 +18,9 @@ export const NEVER = Number.POSITIVE_INFINITY
 const POISON_DELIVERIES = 5
 /** Consumers of one group with a finding of their own. */
 export const OWNERS_MAX = 5
+const ENTRY_UNITS = 2
+const PARKED_UNITS = 4
+const LANE_UNITS_MAX = 256
 
 /** A consumer with overdue entries. */
 export type Owner = {
@@ -34,6 +39,10 @@ export class GroupSurvey {
   oldestAt: Ms = NEVER
   /** When the next entry becomes overdue, or a poison entry. */
   overdueAt: Ms = NEVER
+  /** The parked jobs, and the entries that their order holds behind them. None of these waits for a worker. */
+  parked = 0
+  behindParked = 0
+  /** Deliveries before a job last parked do not count. */
   maxDeliveries = 0
   poisonCount = 0
   /** The poison entry with the most deliveries, and its consumer. */
@@ -83,8 +92,15 @@ export function isPoison(deliveries: number, { management }: Group): boolean {
 }
 
 /** Notes the delivery count of the entry under the cursor. */
-function noteDeliveries(survey: GroupSurvey, group: Group, bystanders: Bystanders | null): void {
-  const deliveries = Number(group.pending.wide(PENDING_COUNT))
+function noteDeliveries(
+  survey: GroupSurvey,
+  inGroup: InGroup,
+  bystanders: Bystanders | null,
+): void {
+  const { group } = inGroup
+  const count = group.pending.wide(PENDING_COUNT)
+  const hasJournals = inGroup.stream.queue?.journals
+  const deliveries = Number(hasJournals ? attemptsOf(inGroup, group.pending.id(), count) : count)
   if (bystanders !== null && deliveries <= bystanders.deliveriesMax)
     survey.overdueAt = Math.min(survey.overdueAt, bystanders.until)
   else if (isPoison(deliveries, group)) {
@@ -99,6 +115,16 @@ function noteReleased(survey: GroupSurvey, group: Group): void {
   const place = Number(group.pending.wide(PENDING_TIME))
   if (place < (survey.released?.place ?? NEVER))
     survey.released = { id: group.pending.id(), place, retryAt: group.retryAtHere() }
+}
+
+/** Notes the parked job under the cursor. @returns the work, in the units of slices.ts */
+function noteParked(survey: GroupSurvey, { management, pending }: Group): number {
+  const lanes = management?.lanes
+  const mayHold = lanes && lanes.passedCount > lanes.readyCount
+  const behind = mayHold ? lanes.countBehind(pending.id()) : 0
+  survey.parked += 1
+  survey.behindParked += behind
+  return PARKED_UNITS + Math.min(behind, LANE_UNITS_MAX)
 }
 
 function noteOverdue(owners: Map<Consumer, Owner>, consumer: Consumer, group: Group): void {
@@ -121,20 +147,24 @@ function* worstOf(owners: Map<Consumer, Owner>, slicer: ReportSlicer): Sliced<re
 }
 
 export function* surveyOf(
-  group: Group,
+  inGroup: InGroup,
   { now, stuckAfter, slicer }: { now: Ms; stuckAfter: Ms; slicer: ReportSlicer },
   bystanders: Bystanders | null,
   longJobs: LongJobs | null,
 ): Sliced<GroupSurvey> {
   const survey = new GroupSurvey()
   survey.longJobs = longJobs
+  const { group } = inGroup
   const { pending } = group
+  const journals = journalsIn(inGroup)
   const overdueAfterMs = overdueAfter(group, stuckAfter)
   let owners: Map<Consumer, Owner> | null = null
   // Entries and consumers that are added meanwhile must not keep the pass from ending.
   pending.first()
   for (let left = pending.size; left > 0 && pending.valid; left -= 1) {
-    noteDeliveries(survey, group, bystanders)
+    let units = ENTRY_UNITS
+    if (journals !== null && isParkedHere(journals, group, now)) units = noteParked(survey, group)
+    else noteDeliveries(survey, inGroup, bystanders)
     const consumer = group.ownerHere()
     if (consumer === null) noteReleased(survey, group)
     else {
@@ -149,7 +179,7 @@ export function* surveyOf(
       }
     }
     pending.next()
-    if (!pending.valid || !slicer.spend(2)) continue
+    if (!pending.valid || !slicer.spend(units)) continue
     const next = pending.id()
     yield
     pending.seek(next)

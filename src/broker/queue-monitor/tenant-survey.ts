@@ -6,6 +6,7 @@ import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import { nextTokenAt, tokensAt } from '../../machine/stream/delivery/delivery-rate.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
+import { journalsIn, oldestIn } from '../../machine/stream/journal/ages.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { compareIds } from '../../machine/stream/stream-id.ts'
 import { backlogIn, unskippedIn } from '../../machine/stream/tenants/backlogs.ts'
@@ -68,8 +69,11 @@ function isNearLimit({ limits, debt, running }: Tenant, now: Ms): boolean {
 }
 
 /** A refill gives a job a new ID, and its age counts from the one before. */
-function firstAddedAt(stream: Stream, { management }: Group): Ms {
-  const id = management?.lanes?.firstId() ?? null
+function firstAddedAt(stream: Stream, group: Group, now: Ms): Ms {
+  const journals = journalsIn({ stream, group })
+  const id = journals
+    ? oldestIn({ stream, group }, journals, now).id
+    : (group.management?.lanes?.firstId() ?? null)
   const entry = id && stream.orElse(() => stream.get(id), null)
   return Number((entry && backlogIdOf(entry))?.ms ?? NEVER)
 }
@@ -86,7 +90,7 @@ export function* surveyTenants(
   const unread = tenants && compareIds(group.lastId, tenants.frontier) >= 0 ? tenants.unread : null
   const backlogs = keyspace.table.backlogs.of(key)
   const names = new Set([...backlogs.keys(), ...(tenants?.unread.keys() ?? [])])
-  survey.oldestAt = firstAddedAt(stream, group)
+  survey.oldestAt = firstAddedAt(stream, group, now)
 
   const note = (name: string, tenant: Tenant | undefined): void => {
     const backlog = backlogIn(keyspace, key, name)

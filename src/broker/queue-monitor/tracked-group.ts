@@ -85,14 +85,19 @@ export class TrackedGroup implements GroupObservation {
     return this.lag > 0 || this.pending > 0 || this.rate(now) > 0 ? 'flowing' : 'idle'
   }
 
-  /** The lag without the jobs of limited tenants. */
+  /** The lag without the entries that are held behind parked jobs. */
+  get activeLag(): number {
+    return Math.max(0, this.lag - this.survey.behindParked)
+  }
+
+  /** That lag without the jobs of limited tenants. */
   get openLag(): number {
-    return Math.max(0, this.lag - (this.tenants?.limitedJobs ?? 0))
+    return Math.max(0, this.activeLag - (this.tenants?.limitedJobs ?? 0))
   }
 
   /** The part of the lag that more workers could start now. */
   get startableLag(): number {
-    return Math.max(0, this.lag - (this.tenants?.excessJobs ?? 0))
+    return Math.max(0, this.activeLag - (this.tenants?.excessJobs ?? 0))
   }
 
   /** The entries that the group has not come to, without those of limited tenants. */
@@ -144,12 +149,13 @@ export class TrackedGroup implements GroupObservation {
     this.group.deliveries?.endStep(elapsed)
     // The lag of a stuck or paused group does not show that its consumers are too few.
     const isHeld = this.isStuck || this.problems.some(({ cause }) => cause === 'paused')
-    this.rises = !isHeld && this.lag > this.#lagAtStep ? this.rises + 1 : 0
+    const lag = this.activeLag
+    this.rises = !isHeld && lag > this.#lagAtStep ? this.rises + 1 : 0
     if (this.partition !== null) {
-      const change = isHeld || this.#lagAtStep === NEVER ? 0 : this.lag - this.#lagAtStep
+      const change = isHeld || this.#lagAtStep === NEVER ? 0 : lag - this.#lagAtStep
       this.lagChanges = [change, ...this.lagChanges.slice(0, -1)]
     }
-    this.#lagAtStep = this.lag
+    this.#lagAtStep = lag
   }
 
   /** Whether the next step changes its figures even if nothing happens. */

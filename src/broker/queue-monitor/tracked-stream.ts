@@ -133,7 +133,12 @@ export class TrackedStream {
   #survey(row: TrackedGroup, context: RefreshContext): Sliced<GroupSurvey> {
     const { now, stuckAfter } = context
     const jobs = row.name === WORKERS ? new LongJobs(this.stream, row.group, now, stuckAfter) : null
-    return surveyOf(row.group, context, bystandersOf(row, context), jobs)
+    return surveyOf(
+      { stream: this.stream, group: row.group },
+      context,
+      bystandersOf(row, context),
+      jobs,
+    )
   }
 
   /** One row for each group. A group keeps its row. */

@@ -19,7 +19,7 @@ import {
 } from '../../replies/reply.ts'
 import { deadLetterKeyOf } from '../delivery/companions.ts'
 import { UNPLANNED } from '../delivery/deadlines.ts'
-import { figuresOf } from '../delivery/figures.ts'
+import { figuresOf, oldestAgeOf } from '../delivery/figures.ts'
 import { DEFAULT_SETTINGS, FOR_EVER } from '../delivery/group-settings.ts'
 import { leaseEnd } from '../delivery/leases.ts'
 import { groupChangesAt } from '../delivery/reschedule.ts'
@@ -70,7 +70,7 @@ function groupSettings(
   const settings = group.management?.settings ?? PLAIN_SETTINGS
   const { filterField, filterPattern, rateCount, rateMs } = settings
   const pausedUntil = group.management?.pausedUntil ?? 0
-  const figures = figuresOf(state, { key, stream }, name, group, now)
+  const figures = figuresOf(state, key, name, group, now)
   return mapOf({
     lease: integer(settings.lease),
     maxdeliveries: integer(settings.maxDeliveries),
@@ -89,7 +89,7 @@ function groupSettings(
     leased: integer(figures.leased),
     held: integer(figures.held),
     dead: integer(figures.dead),
-    'oldest-ms': integer(figures.oldest),
+    'oldest-ms': integer(oldestAgeOf({ stream, group }, now, stream.idAfter(group.lastId))),
     'next-ms': timeReply(groupChangesAt(group, now, electedAt), now),
     paused: flag(pausedUntil > now),
     managed: flag(group.management !== null),

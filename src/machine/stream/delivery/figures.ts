@@ -4,11 +4,15 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Group } from '../groups/group.ts'
 import { lagOf } from '../groups/lag.ts'
+import { journalsIn, oldestIn } from '../journal/ages.ts'
+import type { InGroup } from '../journal/attempts.ts'
 import { type IdRange, skipsWithin } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
-import { compareIds, equalIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
+import { equalIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
 import { dueCountOf } from './allowance.ts'
 import { deadLetterKeyOf } from './companions.ts'
+
+const NEVER = Number.POSITIVE_INFINITY
 
 export type Lag = (name: string, group: Group) => number | bigint
 
@@ -47,8 +51,6 @@ export type GroupFigures = {
   readonly held: number
   /** Length of its dead-letter stream. */
   readonly dead: number
-  /** Age of the oldest entry that it has not settled, by the ID; -1: there is none. */
-  readonly oldest: Ms
 }
 
 /** The next entry for `group`. If that is in an extent and not in memory, the last one that it got stands for it. */
@@ -56,33 +58,38 @@ export function roughNextId(stream: Stream, { lastId }: Group): StreamId | null 
   return stream.orElse(() => stream.idAfter(lastId), lastId)
 }
 
-function oldestId(group: Group, next: StreamId | null): StreamId | null {
-  const ids = [next, group.management?.lanes?.firstId() ?? null]
-  group.pending.first()
-  if (group.pending.valid) ids.push(group.pending.id())
-  return ids.filter(id => id !== null).sort(compareIds)[0] ?? null
+/**
+ * Age of the oldest entry that the group has not settled, by its ID or as in journal/ages.ts; -1: there is none.
+ *
+ * @param next the next entry for the group
+ */
+export function oldestAgeOf(inGroup: InGroup, now: Ms, next: StreamId | null): Ms {
+  const { pending, management } = inGroup.group
+  const journals = journalsIn(inGroup)
+  const oldest = journals && oldestIn(inGroup, journals, now)
+  pending.first()
+  const ids = oldest ? [oldest.id] : [management?.lanes?.firstId(), pending.valid && pending.id()]
+  const times = [next, ...ids].flatMap(id => (id ? Number(id.ms) : []))
+  const since = Math.min(oldest?.wokeAt ?? NEVER, ...times)
+  return since === NEVER ? -1 : Math.max(0, now - since)
 }
 
-/** @param next the next entry for the group */
 export function figuresOf(
   state: Keyspace,
-  { key, stream }: { readonly key: string; readonly stream: Stream },
+  key: string,
   name: string,
   group: Group,
   now: Ms,
-  next = stream.idAfter(group.lastId),
 ): GroupFigures {
   const ready = dueCountOf(group, now)
   const readyInLanes = group.management?.lanes?.readyCount ?? 0
   const deadKey = deadLetterKeyOf(key, name, group)
   const dead = deadKey === null ? null : state.peek(deadKey)
-  const oldest = oldestId(group, next)
   return {
     ready,
     waiting: group.releasedCount - (ready - readyInLanes),
     leased: group.leasedCount,
     held: group.passedCount - readyInLanes,
     dead: dead?.type === 'stream' ? dead.length : 0,
-    oldest: oldest === null ? -1 : Math.max(0, now - Number(oldest.ms)),
   }
 }

@@ -15,7 +15,7 @@ import type { IdSeries } from '../../../base/id-series.ts'
 import { halfSip } from '../../encoding/half-sip.ts'
 import { PENDING_OWNER, PENDING_TIME } from '../groups/pending.ts'
 import { type FixedRows, ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
-import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { compareIds, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { Tenant } from '../tenants/tenant.ts'
 import type { Turns } from '../tenants/turns.ts'
 import { type EntryFields, findValue } from './notes.ts'
@@ -35,6 +35,8 @@ export const LANE_WORDS = ID_WORDS + 2
 const STATE_BITS = 3
 const WITHOUT_LANE = 4
 const TENANT_SHIFT = 3
+/** A longer lane is counted by ranks, which take a pass over all chunks. */
+const WALKED_MAX = 256
 
 export class Lanes {
   /** The key of the hash, so that producers cannot choose values that share a lane. */
@@ -97,14 +99,43 @@ export class Lanes {
     return ids
   }
 
-  /** The first held entry of each tenant, by its number, among the first `scanMax` rows. */
-  firstHeld(scanMax: number): Map<number, StreamId> {
+  /** The lowest ready ID among the first `scanMax` rows, or null. */
+  readyAmong(scanMax: number): StreamId | null {
+    const rows = this.#byId
+    rows.first()
+    for (let left = scanMax; left > 0 && rows.valid; left -= 1, rows.next())
+      if (this.#stateHere() === 'ready') return rows.id()
+    return null
+  }
+
+  /** How many entries follow `id` in its lane. */
+  countBehind(id: StreamId): number {
+    const hash = this.#byId.seek(id) ? this.#hashHere() : null
+    const rows = this.#byLane
+    if (hash === null || !rows.seekTimed(0, hash, id)) return 0
+    for (let count = 0; count < WALKED_MAX; count += 1) {
+      rows.next()
+      if (!rows.valid || rows.word(1) !== hash) return count
+    }
+    const { rank } = rows
+    const hasLast = rows.seekTimed(0, hash, MAX_ID)
+    return WALKED_MAX + rows.rank - rank - Number(!hasLast)
+  }
+
+  /**
+   * The first held entry of each tenant, by its number, among the first `scanMax` rows.
+   *
+   * @param skips tells by the first entry of a lane whether that lane is left out. It must not use the lanes
+   */
+  firstHeld(scanMax: number, skips?: (head: StreamId) => boolean): Map<number, StreamId> {
     const rows = this.#byId
     const found = new Map<number, StreamId>()
     rows.first()
     for (let left = scanMax; left > 0 && rows.valid; left -= 1, rows.next())
-      if (this.#stateHere() === 'held' && !found.has(this.#numberHere()))
+      if (this.#stateHere() === 'held' && !found.has(this.#numberHere())) {
+        if (skips?.(this.headOf(rows.word(HASH)) as StreamId)) continue
         found.set(this.#numberHere(), rows.id())
+      }
     return found
   }
 

@@ -123,6 +123,15 @@ export class DeliveryOrder {
     return ids
   }
 
+  /** At most `count` released entries, in order, whether or not they may be delivered yet. */
+  firstReleased(count: number): StreamId[] {
+    const ids: StreamId[] = []
+    const rows = this.#rows
+    for (rows.first(); rows.valid && ids.length < count && timeHere(rows) === null; rows.next())
+      ids.push(rows.id())
+    return ids
+  }
+
   /** How many released entries may be delivered at `now`. */
   countReady(now: Ms): number {
     this.#seek(false, RETRY_BASE + now + 1)

@@ -306,14 +306,7 @@ export function countsOf(queue: JobQueue, lag?: number): Record<Listed, number> 
     recurring,
   }
   if (stream === null || group === null) return counts
-  const { waiting: inBackoff, leased } = figuresOf(
-    state,
-    { key, stream },
-    WORKERS,
-    group,
-    now,
-    null,
-  )
+  const { waiting: inBackoff, leased } = figuresOf(state, key, WORKERS, group, now)
   const waiting =
     Number(lag ?? lagCounter(stream)(WORKERS, group)) + group.releasedCount - inBackoff + backlogs
   return { ...counts, delayed: counts.delayed + inBackoff, waiting, running: leased }

@@ -8,6 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import { lagCounter, roughNextId } from '../delivery/figures.ts'
 import { readNotes } from '../delivery/notes.ts'
 import type { JobQueue } from '../jobs/job-queue.ts'
+import { journalsIn, wokeAtOf } from '../journal/ages.ts'
 import { clipped, isSkipped } from '../lineage.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, earlierId, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -63,15 +64,20 @@ export class TenantFigures {
     return this.#stream?.queue?.tenants?.limitsOf(name) ?? NO_LIMITS
   }
 
-  /** How long ago its oldest waiting job was added or became due. One in its backoff counts as 0. Null: none waits. */
+  /**
+   * How long ago its oldest waiting job was added or became due. Null: none waits.
+   * One in its backoff counts as 0, as does one that is parked or held behind a job that has parked.
+   */
   oldestWaitOf(name: string): Ms | null {
     if (this.countsOf(name).waiting === 0) return null
     const stream = this.#stream
+    const { group, now } = this.#queue
     const times = this.#firstRowsOf(name).map(id => {
+      const wokeAt = stream && group && wokeAtOf({ stream, group }, id, now)
+      if (wokeAt !== null) return wokeAt
       const entry = stream?.orElse(() => stream.get(id), null)
       return entry ? this.#sinceOf(entry) : Number(id.ms)
     })
-    const { now } = this.#queue
     const unread = Math.min(now, this.#unreadSince.get(name) ?? NEVER)
     return now - times.reduce((a, b) => Math.min(a, b), unread)
   }
@@ -88,10 +94,14 @@ export class TenantFigures {
     const mayBeHeld =
       name === '' ||
       (tenant && tenant.rowCount > tenant.line.size + tenant.running + tenant.retryCount)
+    const journals = this.#stream && journalsIn({ stream: this.#stream, group })
+    const hasParked = journals ? (head: StreamId) => journals.forgivenOf(head) > 0 : undefined
     if (lanes && mayBeHeld && lanes.passedCount > lanes.readyCount)
-      this.#held ??= lanes.firstHeld(HELD_ROWS_MAX)
+      this.#held ??= lanes.firstHeld(HELD_ROWS_MAX, hasParked)
     const held = this.#held?.get(tenant?.number ?? 0)
-    return [due.length > 0 && due.reduce(earlierId), lined, held].flatMap(id => id || [])
+    // The ID of a job that has woken does not tell how long it has waited.
+    const retries = journals ? due : [due.length > 0 && due.reduce(earlierId)]
+    return [...retries, lined, held].flatMap(id => id || [])
   }
 
   /** A job from a backlog has waited there too, unless it has died since. */
