@@ -64,3 +64,9 @@ export function endingOf(history: readonly { readonly reason: string }[]): Endin
   const reason = history.at(-1)?.reason
   return reason === 'acknowledged' || reason === 'dead-letter' ? reason : 'unknown'
 }
+
+/** Why a signal has had no effect, by its outcome. */
+export const SIGNAL_REFUSALS = {
+  duplicate: 'the job already has another value for this signal, and keeps it',
+  late: "the signal is late: the job's wait for it has timed out",
+} as const

@@ -120,6 +120,7 @@ export const OPERATIONS = {
   removeJob: { params: job, query: jobs.JobQuery, response: z.object({ removed: z.boolean() }) },
   waitForJob: { params: job, query: jobs.WaitQuery, response: jobs.Job },
   retryJob: { params: job, query: jobs.JobQuery, response: z.object({ retried: z.boolean() }) },
+  signalJob: { params: job, query: jobs.SignalQuery, body: jobs.Signal, response: jobs.Signalled },
 
   getList: { params: key, query: streams.ListQuery, response: streams.List },
   deleteList: { params: key, response: Deleted },

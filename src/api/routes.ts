@@ -59,10 +59,11 @@ export const ROUTES = {
   shortenJobIds: route('POST', `${STREAM}/queue/shorten`, 'Shortens the time of the ids and results that a queue has now, from cluster version 16 on'),
   listJobs: route('GET', `${STREAM}/jobs`, 'Lists jobs by state and filter, or schedules, with long values truncated'),
   addJobs: route('POST', `${STREAM}/jobs`, 'Adds jobs in their order'),
-  getJob: route('GET', JOB, 'Returns a job with its data, progress, result, failure and attempts'),
+  getJob: route('GET', JOB, 'Returns a job with its data, progress, result, failure, attempts and steps'),
   removeJob: route('DELETE', JOB, 'Deletes a job or a schedule, and frees its id'),
   waitForJob: route('GET', `${JOB}/wait`, 'Returns a job once it is done or dead, or after the timeout'),
   retryJob: route('POST', `${JOB}/retry`, 'Lets a dead or delayed job run now'),
+  signalJob: route('POST', `${JOB}/signal`, 'Gives a job the value that it waits for, or will wait for, from cluster version 16 on'),
 
   getList: route('GET', '/v1/lists/{key}', 'Returns a list and some of its items'),
   deleteList: route('DELETE', '/v1/lists/{key}', 'Deletes a list'),

@@ -28,6 +28,31 @@ const Attempt = z.object({
 })
 export type Attempt = z.infer<typeof Attempt>
 
+const Children = z.object({
+  queue: z.string(),
+  idPrefix: z
+    .string()
+    .describe("The `id` of each child is this and its index. They have their parent's tenant."),
+  count: Count,
+  done: Count,
+  failed: Count.describe('Those that have ended in another way.'),
+})
+
+const Cell = z
+  .object({
+    name: z.string(),
+    kind: z.enum(['step', 'sleep', 'signal', 'children']),
+    state: z.enum(['waiting', 'done', 'timeout', 'failed']),
+    value: Bytes.nullable().describe('JSON text. Null if it has none, or more than 1 KiB.'),
+    valueBytes: Count,
+    startedAt: UnixMs.nullable(),
+    dueAt: UnixMs.nullable().describe('When the sleep ends, or the wait times out.'),
+    endedAt: UnixMs.nullable(),
+    children: Children.nullable(),
+  })
+  .meta({ id: 'JobCell' })
+export type Cell = z.infer<typeof Cell>
+
 const Group = z
   .string()
   .optional()
@@ -71,6 +96,16 @@ export const Job = z
     runningMs: z.number().nullable().describe('Of the running or the final attempt.'),
     schedule: z.string().nullable().describe('The name of a schedule.'),
     rule: z.string().nullable(),
+    waitsFor: z.string().nullable().describe('The name of a cell that a parked job waits for.'),
+    cells: z
+      .array(Cell)
+      .describe(
+        'Its steps, sleeps, signals and children, oldest first. Only `getJob` has them, until the job is done.',
+      ),
+    parent: z
+      .object({ queue: z.string(), id: z.string().describe('Its `id`, or else its entry.') })
+      .nullable()
+      .describe("The job that has added this child. It has the child's tenant."),
   })
   .meta({ id: 'Job' })
 export type Job = z.infer<typeof Job>
@@ -268,6 +303,28 @@ const Name = z
   .string()
   .min(1)
   .refine(text => text.isWellFormed(), 'expected valid Unicode')
+
+export const SignalQuery = z.object({
+  by: z.enum(['id', 'entry']).default('id').describe('What the path names.'),
+  tenant: Tenant,
+})
+
+export const Signal = z.strictObject({
+  name: Name,
+  value: z
+    .string(AS_TEXT)
+    .refine(parses, AS_TEXT)
+    .optional()
+    .describe('JSON text of at most 1 MiB; `true` by default.'),
+})
+
+export const Signalled = z.object({
+  outcome: z
+    .enum(['accepted', 'duplicate', 'late'])
+    .describe(
+      '`duplicate`: the job keeps another value that came first. `late`: its wait has timed out.',
+    ),
+})
 
 const KINDS = { text: Name, duration: Count, flag: z.boolean() }
 const OPTIONS = Object.fromEntries(

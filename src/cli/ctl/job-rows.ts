@@ -43,7 +43,7 @@ export const JOB_SECTION: Section = {
     ],
     [
       'job <queue> <job>',
-      'one job: state, data, progress, result, times, error with its stack, and attempts',
+      'one job: state, data, progress, result, times, error with its stack, attempts, steps and children',
       BY,
       TENANT,
       GROUP,
@@ -71,6 +71,12 @@ export const JOB_SECTION: Section = {
       ],
     ],
     ['retry-job <queue> <job>', 'let a dead or delayed job run now', BY, TENANT, GROUP],
+    [
+      'signal-job <queue> <job> <name> [json]',
+      `give a job the value that it waits for, or will wait for (default: true)\n\nExits with 1 if the job keeps an earlier value, or its wait has timed out.\nExample: slotcast ctl signal-job orders order-7 approval '{"by": "ann"}'`,
+      ['--by <kind>', 'what <job> is (default: id)', ['id', 'entry']],
+      TENANT,
+    ],
     [
       'remove-job <queue> <job>',
       'delete a job or a schedule, cancel its handler, and free its id',

@@ -15,9 +15,15 @@ export type OnQueue = {
   readonly queue: string
 }
 
-export function onQueue(work: (on: OnQueue, argument: string) => Promise<void>): ControlCommand {
-  return async (flags, [queue = '', argument = '']) =>
-    work({ flags, queue: parseText(queue), cluster: await AnyNode.at(flags.address) }, argument)
+export function onQueue(
+  work: (on: OnQueue, argument: string, ...more: string[]) => Promise<void>,
+): ControlCommand {
+  return async (flags, [queue = '', argument = '', ...more]) =>
+    work(
+      { flags, queue: parseText(queue), cluster: await AnyNode.at(flags.address) },
+      argument,
+      ...more,
+    )
 }
 
 export function parseText(word: string): string {

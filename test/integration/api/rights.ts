@@ -36,6 +36,7 @@ function samplesFor(key: string): { readonly [Id in OperationId]: Input<Id> } {
       removeJob: noJob,
     },
     shortenJobIds: { ...absent, body: { rememberMs: 1_000 } },
+    signalJob: { ...noJob, body: { name: 's' } },
     listTenants: stream,
     retryMatchingJobs: { ...absent, body: { state: 'dead', filter: {} } },
     removeMatchingJobs: { ...absent, body: { state: 'dead', filter: {} } },

@@ -1,8 +1,14 @@
 // The commands of `slotcast ctl` for jobs. Any node serves them, by JobService.
 
+import { SIGNAL_REFUSALS } from '../../../api/display.ts'
 import { missingNames } from '../../../api/partial.ts'
 import { EXIT_REFUSED } from '../../../base/errors.ts'
-import { SHARED_QUEUES_LEVEL, TABLE_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
+import {
+  JOURNAL_LEVEL,
+  SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
+  TENANTS_LEVEL,
+} from '../../../base/level.ts'
 import { counted } from '../../../base/readable.ts'
 import { type Job, JobState, NewJob, QueueSettings } from '../../../gen/slotcast/v1/job.ts'
 import {
@@ -26,6 +32,7 @@ import {
   tenantOf,
 } from '../on-queue.ts'
 import { refuse, show } from '../output/output.ts'
+import { relatedLines } from '../output/print-cells.ts'
 import {
   entryText,
   jobFacts,
@@ -79,6 +86,7 @@ export const JOB_COMMANDS: Readonly<Record<string, ControlCommand>> = {
   'add-job': onQueue(addJob),
   'wait-job': onQueue(waitForJob),
   'retry-job': onQueue(retryJob),
+  'signal-job': onQueue(signalJob),
   'remove-job': onQueue(removeJob),
   'configure-queue': onQueue(on => storeSettings(on).then(() => describeQueue(on))),
   'shorten-ids': onQueue(shortenIds),
@@ -226,8 +234,10 @@ async function filled(
   return page
 }
 
-function report({ flags }: OnQueue, job: Job): void {
-  show(flags, jobFacts(job), () => printJob(job))
+function report({ flags, queue }: OnQueue, job: Job): void {
+  show(flags, jobFacts(job), () =>
+    [printJob(job), ...relatedLines(flags.invocation, queue, job)].join('\n'),
+  )
 }
 
 async function showJob(on: OnQueue, name: string): Promise<void> {
@@ -235,13 +245,17 @@ async function showJob(on: OnQueue, name: string): Promise<void> {
   report(on, job ?? refuseUnknown(on, name))
 }
 
-async function addJob(on: OnQueue, json: string): Promise<void> {
-  const { flags, cluster, queue } = on
+function requireJson(json: string): void {
   try {
     JSON.parse(json)
   } catch {
     refuse(`${shown(json)} is not JSON, such as '{"to": "ann"}' or '"text"'`)
   }
+}
+
+async function addJob(on: OnQueue, json: string): Promise<void> {
+  const { flags, cluster, queue } = on
+  requireJson(json)
   const { id, order = '', delay, timeLimit, keepResult = false } = flags
   const { unique = '', replace = false } = flags
   if (id === '') refuse('--id must not be empty')
@@ -309,6 +323,20 @@ async function retryJob(on: OnQueue, name: string): Promise<void> {
   if (!outcome.retried)
     refuse(`no dead or delayed job has the ${on.flags.by ?? 'id'} ${shownName(name)}`)
   show(on.flags, outcome, () => 'The job is waiting for a worker.')
+}
+
+async function signalJob(on: OnQueue, name: string, signal = '', json = 'true'): Promise<void> {
+  requireJson(json)
+  await requireVersion(on, JOURNAL_LEVEL, 'signal-job needs')
+  const { queue, job } = await named(on, name)
+  const request = { queue, job, name: parseText(signal), value: Buffer.from(json) }
+  const { outcome } = await on.cluster.request(service.signal, request)
+  if (outcome !== 'accepted') process.exitCode = 1
+  show(on.flags, { outcome }, () =>
+    outcome === 'duplicate' || outcome === 'late'
+      ? `Not sent: ${SIGNAL_REFUSALS[outcome]}.`
+      : 'The job has the signal.',
+  )
 }
 
 async function removeJob(on: OnQueue, name: string): Promise<void> {

@@ -10,6 +10,7 @@ import { nameWord, shownName } from '../shell-words.ts'
 import { msOf } from '../values.ts'
 import { columns } from './columns.ts'
 import { bytesJson } from './output.ts'
+import { cellFacts, cellLines } from './print-cells.ts'
 import { line, msText, type Row } from './print-delivery.ts'
 import { failureLines } from './print-failure.ts'
 import { limitFacts, limitRows } from './print-tenants.ts'
@@ -54,6 +55,9 @@ export function jobFacts(job: Job) {
     runningMs: runningMsOf(msOf(job.startTime), msOf(job.endTime)),
     schedule: job.schedule || null,
     rule: job.rule || null,
+    waitsFor: job.waitsFor || null,
+    cells: job.cells.map(cellFacts),
+    parent: job.parent ?? null,
   }
 }
 
@@ -71,6 +75,8 @@ function textsOf(job: Job, bytesMax: number): Record<string, string> {
     schedule: name(job.schedule),
     rule: name(job.rule),
     state,
+    'waits for': name(job.waitsFor),
+    parent: job.parent ? `${shownName(job.parent.id)} in ${shownName(job.parent.queue)}` : '',
     group: job.group === WORKERS ? '' : name(job.group),
     order: name(job.order),
     deliveries: `${job.deliveries || ''}`,
@@ -90,6 +96,7 @@ export function printJob(job: Job): string {
   const rows = Object.entries(textsOf(job, VALUE_BYTES_MAX)).filter(([, text]) => text !== '')
   return [
     ...rows.map(row => line(row).trimStart()),
+    ...(job.cells.length === 0 ? [] : ['', 'Steps', ...cellLines(job)]),
     ...(job.failure === undefined ? [] : ['', 'Last error', ...failureLines(job.failure)]),
     ...(job.attempts.length === 0 ? [] : ['', 'Failed attempts', ...attemptLines(job)]),
   ].join('\n')
@@ -114,7 +121,7 @@ export function printJobs(jobs: readonly Job[]): string {
     label => !['state', 'group', 'added'].includes(label) && rows.some(row => row[label]),
   )
   return columns(
-    labels.map(label => label.toUpperCase()),
+    labels.map(label => label.toUpperCase().replace(' ', '-')),
     rows.map(row => labels.map(label => row[label] || '-')),
   )
 }

@@ -92,10 +92,11 @@ export function LastFailure({ job: { failure, error, state } }: { job: Job }): V
   )
 }
 
-export function Attempts({ job: { attempts, deliveries } }: { job: Job }): VNode | null {
+export function Attempts({ job: { attempts, deliveries, cells } }: { job: Job }): VNode | null {
   if (attempts.length === 0) return null
   const isMinor = true
-  const note = deliveries > attempts.length + 1 ? `the last ${attempts.length}` : ''
+  const note =
+    cells.length === 0 && deliveries > attempts.length + 1 ? `the last ${attempts.length}` : ''
   return (
     <Section title="Failed attempts" note={note}>
       <Table<Attempt>

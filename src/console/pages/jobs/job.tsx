@@ -1,4 +1,4 @@
-// One job: all that is known of it, and the buttons that retry and remove it.
+// One job: all that is known of it, and the buttons that signal, retry and remove it.
 
 import type { VNode } from 'preact'
 import { segmentOf } from '../../../api/address.ts'
@@ -15,6 +15,7 @@ import { pathWith, queuePath, route } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
 import { shortName } from '../../text/bytes.ts'
 import { duration, exactDuration, moment } from '../../text/format.ts'
+import { Cells, ParentLink, signalAction } from './cells.tsx'
 import { Attempts, LastFailure } from './failure.tsx'
 
 type InQueue = { queue: Bytes; may: readonly OperationId[] }
@@ -137,6 +138,7 @@ function JobParts({ job }: { job: Job }): VNode {
   return (
     <>
       <JobFacts job={job} />
+      <Cells job={job} />
       <LastFailure job={job} />
       <Attempts job={job} />
       {(['data', 'progress', 'result'] as const).map(
@@ -152,6 +154,8 @@ function JobFacts({ job }: { job: Job }) {
     <Facts
       of={{
         State: <Tag tone={TONES[state]}>{state}</Tag>,
+        'Waits for': job.waitsFor && <Name of={job.waitsFor} />,
+        Parent: job.parent && <ParentLink job={job} />,
         Group: furtherGroupOf(job) && <Name of={job.group} />,
         Tenant: job.tenant && <Name of={job.tenant} />,
         Entry: <Phrase of={job.entry} />,
@@ -172,8 +176,17 @@ function JobFacts({ job }: { job: Job }) {
 export function JobTools({ queue, may, job, ...style }: InQueue & { job: Job; look?: 'quiet' }) {
   const canRetry = job.state === 'dead' || (job.state === 'delayed' && job.schedule === null)
   const canRemove = job.state === 'dead' || furtherGroupOf(job) === null
+  // A row of a list has no cells to tell the name of the signal, so only the job's own page sends one.
+  const canSignal =
+    !style.look && job.state !== 'done' && job.schedule === null && furtherGroupOf(job) === null
   return (
     <>
+      <ActionButton
+        may={canSignal && may.includes('signalJob')}
+        action={() => signalAction(queue, job, labelOf(job))}
+      >
+        Signal
+      </ActionButton>
       <ActionButton
         {...style}
         may={canRetry && may.includes('retryJob')}
@@ -201,7 +214,10 @@ function onlyFor(job: Job): string {
 function retry(key: Bytes, job: Job): Action {
   return {
     title: `Retry ${labelOf(job)}`,
-    says: `The job goes back to the waiting ones now${onlyFor(job)}.`,
+    says:
+      job.waitsFor === null
+        ? `The job goes back to the waiting ones now${onlyFor(job)}.`
+        : `Its handler runs now, and then goes on waiting for ${shortName(job.waitsFor)}. This does not end the wait.`,
     verb: 'Retry',
     run: async () => {
       const { retried } = await call(
@@ -220,6 +236,7 @@ function remove(key: Bytes, job: Job): Action {
   const effects = [
     job.schedule === null ? `This deletes the job${onlyFor(job)}.` : 'This ends the schedule.',
     job.state === 'running' && 'Its handler is told to stop.',
+    (job.waitsFor !== null || job.cells.length > 0) && 'Any unfinished children are removed too.',
     'It cannot be undone.',
   ]
   return {

@@ -127,6 +127,10 @@ function columnsOf(queue: Bytes, { may }: JobQueue, jobs: readonly Job[]): (Colu
       ),
     },
     has('tenant') && { title: 'Tenant', cell: ({ tenant }) => tenant && <Name of={tenant} /> },
+    has('waitsFor') && {
+      title: 'Waits for',
+      cell: ({ waitsFor }) => waitsFor && <Name of={waitsFor} />,
+    },
     ...texts,
     has('worker') && {
       title: 'Worker',
@@ -134,8 +138,13 @@ function columnsOf(queue: Bytes, { may }: JobQueue, jobs: readonly Job[]): (Colu
       cell: ({ worker }) => worker && <Name of={worker} />,
     },
     has('rule') && { title: 'Rule', isMinor, cell: ruleOf },
-    jobs.some(({ deliveries }) => deliveries > 1) &&
-      figure('Attempts', ({ deliveries }) => count(deliveries), { isMinor }),
+    // The deliveries of a parked job were no failed attempts.
+    jobs.some(({ deliveries, waitsFor }) => deliveries > 1 && waitsFor === null) &&
+      figure(
+        'Attempts',
+        ({ deliveries, waitsFor }) => count(waitsFor === null ? deliveries : null),
+        { isMinor },
+      ),
     has('dueAt') && figure('Due', ({ dueAt }) => moment(dueAt), { isMinor }),
     has('runningMs') &&
       jobs.some(({ state }) => state !== 'dead') &&

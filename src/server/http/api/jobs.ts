@@ -16,6 +16,7 @@ import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import { COUNTING_MS, type TenantList } from '../../../broker/jobs/tenant-list.ts'
 import { isError } from '../../../machine/command.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
+import type { SignalOutcome } from '../../../machine/stream/journal/signals.ts'
 import { VALUE_BYTES_SHOWN } from './batches.ts'
 import type { Commands } from './commands.ts'
 import { CommandFault, HttpFault } from './faults.ts'
@@ -71,6 +72,16 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
     runningMs: runningMsOf(job.startedAt, job.endedAt),
     schedule: job.schedule || null,
     rule: job.rule || null,
+    waitsFor: job.waitsFor || null,
+    cells: job.cells.map(({ value, startedAt, dueAt, endedAt, children, ...same }) => ({
+      ...same,
+      value: json(value),
+      startedAt: startedAt || null,
+      dueAt: dueAt || null,
+      endedAt: endedAt || null,
+      children: children ?? null,
+    })),
+    parent: job.parent ?? null,
   }
 }
 
@@ -277,6 +288,14 @@ export const jobHandlers = {
       jobs.retry(caller, namedJob(call), done),
     ),
   }),
+
+  async signalJob({ commands, params, query, body: { name: signal, value = 'true' } }) {
+    const request = { ...namedJob({ params, query }), signal, value: Buffer.from(value) }
+    const outcome = await commands.changeJobs<SignalOutcome>((jobs, caller, done) =>
+      jobs.signal(caller, request, done),
+    )
+    return { outcome }
+  },
 
   removeJob: async call => ({
     removed: await call.commands.changeJobs<boolean>((jobs, caller, done) =>

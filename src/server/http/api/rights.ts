@@ -46,6 +46,7 @@ const JOB_NEEDS = {
   removeJob: all('XJOB REMOVE KEY ID j'),
   waitForJob: all('XJOB WAIT KEY j 1', 'XJOB GET KEY ID j'),
   retryJob: all('XJOB RETRY KEY ID j'),
+  signalJob: all('XJOB SIGNAL KEY ID j s 1'),
 }
 
 const NEEDS: Readonly<Record<OperationId, Needs>> = {
