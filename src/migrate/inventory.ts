@@ -116,7 +116,7 @@ export class Inventory {
     const { level = TABLE_LEVEL } = this.options
     if (level < TABLE_LEVEL && type === 'stream' && queueOfTable(key.latin1Slice()) !== null) {
       const text: Obstacle['text'] = (keys, has) =>
-        `${keys} ${has} a table of job ids, which needs cluster version ${TABLE_LEVEL}`
+        `${keys} ${has} a table of job ids or steps, which needs cluster version ${TABLE_LEVEL}`
       this.refuse('table', spellKey(key), text, `upgrade the target, or ${SKIP}`)
     }
     this.#needs.add(key, type === 'stream', wholeBytes, leastBytes)

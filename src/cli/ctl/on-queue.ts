@@ -16,13 +16,13 @@ export type OnQueue = {
 }
 
 export function onQueue(
-  work: (on: OnQueue, argument: string, ...more: string[]) => Promise<void>,
+  work: (on: OnQueue, argument: string, more: readonly string[]) => Promise<void>,
 ): ControlCommand {
   return async (flags, [queue = '', argument = '', ...more]) =>
     work(
       { flags, queue: parseText(queue), cluster: await AnyNode.at(flags.address) },
       argument,
-      ...more,
+      more,
     )
 }
 

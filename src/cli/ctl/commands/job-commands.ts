@@ -325,7 +325,12 @@ async function retryJob(on: OnQueue, name: string): Promise<void> {
   show(on.flags, outcome, () => 'The job is waiting for a worker.')
 }
 
-async function signalJob(on: OnQueue, name: string, signal = '', json = 'true'): Promise<void> {
+async function signalJob(
+  on: OnQueue,
+  name: string,
+  [signal = '', given]: readonly string[],
+): Promise<void> {
+  const json = given ?? 'true'
   requireJson(json)
   await requireVersion(on, JOURNAL_LEVEL, 'signal-job needs')
   const { queue, job } = await named(on, name)

@@ -70,7 +70,7 @@ export function oldestAgeOf(inGroup: InGroup, now: Ms, next: StreamId | null): M
   pending.first()
   const ids = oldest ? [oldest.id] : [management?.lanes?.firstId(), pending.valid && pending.id()]
   const times = [next, ...ids].flatMap(id => (id ? Number(id.ms) : []))
-  const since = Math.min(oldest?.wokeAt ?? NEVER, ...times)
+  const since = times.reduce((a, b) => Math.min(a, b), oldest?.wokeAt ?? NEVER)
   return since === NEVER ? -1 : Math.max(0, now - since)
 }
 

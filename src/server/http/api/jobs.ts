@@ -5,6 +5,7 @@ import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue } from '../../../api/schemas/jobs.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { AddedJob } from '../../../broker/jobs/adding.ts'
+import { reasonOf } from '../../../broker/jobs/commands.ts'
 import type {
   JobList,
   OfJob,
@@ -291,9 +292,12 @@ export const jobHandlers = {
 
   async signalJob({ commands, params, query, body: { name: signal, value = 'true' } }) {
     const request = { ...namedJob({ params, query }), signal, value: Buffer.from(value) }
-    const outcome = await commands.changeJobs<SignalOutcome>((jobs, caller, done) =>
-      jobs.signal(caller, request, done),
-    )
+    const outcome = await commands
+      .changeJobs<SignalOutcome>((jobs, caller, done) => jobs.signal(caller, request, done))
+      .catch(error => {
+        const isUnknown = error instanceof CommandFault && reasonOf(error.reply) === 'NO_SUCH_JOB'
+        throw isUnknown ? new HttpFault(404, error.reply.text) : error
+      })
     return { outcome }
   },
 
