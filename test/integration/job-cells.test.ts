@@ -8,19 +8,25 @@ import { until } from '../support/until.ts'
 import { ApiClient } from './api/api-client.ts'
 import { run, SLOTCAST } from './ctl-process.ts'
 
+function ctlOf(cluster: LocalCluster) {
+  return async (line: string, code = 0): Promise<string> => {
+    const environment = { SLOTCAST_ADDRESS: cluster.grpcAddress(1) }
+    const words = [SLOTCAST, 'ctl', ...line.split(' ')]
+    const { stdout, stderr, ...ended } = await run(words, environment)
+    assert.equal(ended.code, code, `${line}: ${stdout}${stderr}`)
+    assert.ok(!`${stdout}${stderr}`.includes('\u001b'), `${line} has printed an escape`)
+    return stdout + stderr
+  }
+}
+
+/** The command that `ctl job` offers after the label `what`. */
+const offered = (text: string, what: string): string =>
+  new RegExp(`^${what}: slotcast ctl (.*)$`, 'm').exec(text)?.[1] ?? assert.fail(text)
+
 test('operators follow a family both ways, and signal its parent', { timeout: 120_000 }, () =>
   LocalCluster.run({ nodes: 1 }, async cluster => {
     const api = new ApiClient(cluster.httpPort(1), null)
-    const ctl = async (line: string, code = 0): Promise<string> => {
-      const environment = { SLOTCAST_ADDRESS: cluster.grpcAddress(1) }
-      const words = [SLOTCAST, 'ctl', ...line.split(' ')]
-      const { stdout, stderr, ...ended } = await run(words, environment)
-      assert.equal(ended.code, code, `${line}: ${stdout}${stderr}`)
-      assert.ok(!`${stdout}${stderr}`.includes('\u001b'), `${line} has printed an escape`)
-      return stdout + stderr
-    }
-    const offered = (text: string, what: string): string =>
-      new RegExp(`^${what}: slotcast ctl (.*)$`, 'm').exec(text)?.[1] ?? assert.fail(text)
+    const ctl = ctlOf(cluster)
     const params = { key: 'imports' }
     const parent = { params: { ...params, job: 'i-7' }, query: { tenant: 'acme' } }
     await api.ask('addJobs', { params, body: { jobs: [{ id: 'i-7', tenant: 'acme', data: '1' }] } })
