@@ -198,3 +198,15 @@ test("a further group's dead jobs are counted, listed newest first with their fa
   })
   assert.equal((await api.ask('getJobQueue', { params })).counts.waiting, 3)
 })
+
+test('a signal reaches a delayed job before its wait', async () => {
+  const api = await stage.apiBesides('approvals')
+  const params = { key: 'approvals', job: 'a/é' }
+  const jobs = [{ id: params.job, data: '1', delayMs: 3_600_000 }]
+  await api.ask('addJobs', { params: { key: params.key }, body: { jobs } })
+  const body = { name: 'ok', value: '12345678901234567890' }
+  assert.deepEqual(await api.ask('signalJob', { params, body }), { outcome: 'accepted' })
+  const { cells, waitsFor } = await api.ask('getJob', { params })
+  assert.deepEqual([waitsFor, cells.map(({ value }) => value)], [null, [body.value]])
+  await api.ask('deleteJobQueue', { params: { key: params.key } })
+})
