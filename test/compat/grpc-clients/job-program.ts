@@ -9,7 +9,8 @@
 //   FILTER   tenant, idPrefix, errorContains. A tenant of '' is passed on
 //   COUNTS   delayed, waiting, running, done, dead, schedules
 //   STATUS   id, tenant, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt,
-//            endedAt as Unix times. What a job lacks is left out, null, '' or 0
+//            endedAt as Unix times, waitsFor, parent {queue, id}, and cells [{name, kind, state, value,
+//            children {queue, idPrefix, count, done, failed}}]. What a job lacks is left out, null, '' or 0
 //
 // Each order makes a new handle of its queue, with `partitions` and `rememberIdsMs` if it has those.
 //
@@ -34,6 +35,8 @@
 //   retry, remove                         has returned. A library that takes only texts gets the job's id or entry
 //   run, wait, get, tenant                the same, for a job of that tenant. With `added`, the job has its own tenant
 //   retry, remove
+//   signal          id or added, tenant,  `accepted`, `duplicate` or `late`
+//                   name, value
 //   schedules                             [{name, rule, data, dueAt}]; the rule is a text or a number
 //   removeSchedule  name                  true or false
 //   configure       STORED                anything
@@ -58,13 +61,27 @@
 //
 //   progress      reports it
 //   blockMs       keeps its thread or event loop busy
+//   plan          does its items one after another (see below)
 //   hangMs        sleeps, and ignores its signal
 //   sleepMs       sleeps until its signal fires. If that has fired by now, it tells `lost {queue, entryId}` and returns
 //   laterMs       asks for a retry after this time, unless this program has done so for that queue and entry before
 //   fail, reject  throws an error with this text, or an unrecoverable one
 //
 // Otherwise it tells `finished {queue, entryId}`. It returns a text of `resultBytes` letters x, or with `badResult` a value
-// that JSON cannot hold, or else `result`.
+// that JSON cannot hold, or else `result`. With a `plan` and no `result` it returns the list of the items' values.
+//
+//   step: NAME      value, resultBytes,   The step's function tells `ran {queue, entryId, name}`, and sleeps. Then it
+//                   fail, sleepMs         throws `fail`, or returns the value or so many letters x. No value gives null
+//   sleep: NAME     ms                    null
+//   waitFor: NAME   timeoutMs             the signal's value, or null after the timeout
+//   children: NAME  queue, partitions,    the list of the results, with null for none. `timeoutMs` is that of the whole
+//                   jobs: [JOB],          wait. The job's `traceparent` is the active one during the call
+//                   timeoutMs
+//   all: [items]                          the list of their values. They run concurrently
+//
+// An item with `catches` catches every error, also the one that parks the job. It then gives `{caught}` with the error's
+// message, and for failed children also `outcomes: [{state, result, error, id}]`. For a job with a `plan`, the worker's
+// hook for failures tells `failureHook {queue, entryId, text}`.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,6 +1,7 @@
 // The languages whose clients keep the contract, each in a file of its own.
 
 import type { TestContext } from 'node:test'
+import { JobProgram } from './job-program.ts'
 import { go } from './languages/go.ts'
 import { java } from './languages/java.ts'
 import type { Language } from './languages/language.ts'
@@ -18,4 +19,17 @@ export function chosenLanguages(t: TestContext): Language[] {
     if (skip !== false) void t.test(`the client in ${name}`, { skip })
     return skip === false
   })
+}
+
+/** Starts the job programs of the chosen languages, which end with the test. */
+export async function startPrograms(t: TestContext, addresses: string): Promise<JobProgram[]> {
+  const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
+    Object.entries(jobCommands?.() ?? {}),
+  )
+  const start = async ([name, command]) => {
+    const program = await JobProgram.start(name, [...command, addresses])
+    t.after(() => program.signal('SIGKILL'))
+    return program
+  }
+  return await Promise.all(commands.map(start))
 }

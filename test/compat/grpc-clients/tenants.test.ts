@@ -2,7 +2,7 @@
 // one language.
 
 import assert from 'node:assert/strict'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { connect } from '../../../src/client/index.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
 import {
@@ -14,23 +14,10 @@ import {
 import { IS_FULL } from '../../support/full.ts'
 import { HOUR_MS, NONE } from './job-cases.ts'
 import { onPartitions } from './job-layouts.ts'
-import { JobProgram } from './job-program.ts'
 import { NEWER_ORDERS, TENANT_CASES } from './job-tenant-cases.ts'
-import { chosenLanguages } from './languages.ts'
+import { startPrograms } from './languages.ts'
 
 const ON_PARTITIONS = onPartitions(TENANT_CASES)
-
-async function startPrograms(t: TestContext, addresses: string): Promise<JobProgram[]> {
-  const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
-    Object.entries(jobCommands?.() ?? {}),
-  )
-  const start = async ([name, command]) => {
-    const program = await JobProgram.start(name, [...command, addresses])
-    t.after(() => program.signal('SIGKILL'))
-    return program
-  }
-  return await Promise.all(commands.map(start))
-}
 
 test('tenants and filters', { timeout: 600_000, concurrency: 10 }, async t => {
   await LocalCluster.run({}, async cluster => {
