@@ -23,13 +23,20 @@ export {
 } from './errors.ts'
 export type { CallOptions, ExecuteOptions } from './executor.ts'
 export { AddManyError } from './jobs/adder.ts'
+export {
+  type ChildOptions,
+  type ChildOutcome,
+  ChildrenFailed,
+  type ChildrenOptions,
+} from './jobs/children.ts'
 export type { GroupOptions } from './jobs/dead-jobs.ts'
 export { type JobAttempt, JobFailure, type JobFailureCause, type JobStory } from './jobs/failure.ts'
 export { Job, type JobHandler, RetryLater } from './jobs/job.ts'
 export type { JobName } from './jobs/job-name.ts'
+export { Parked } from './jobs/journal.ts'
 export type { Middleware } from './jobs/middleware.ts'
 export type { AddedJob, AddOptions, NewJob, OutgoingJob } from './jobs/new-job.ts'
-export type { Transaction, TransactionOptions } from './jobs/outbox-writer.ts'
+export type { RowOptions, Transaction, TransactionOptions } from './jobs/outbox-writer.ts'
 export type { Schema } from './jobs/payload.ts'
 export {
   type DeadJob,
@@ -39,11 +46,14 @@ export {
   Queue,
   type QueueOptions,
   type RunOptions,
+  type SignalOptions,
 } from './jobs/queue.ts'
 export type { QueueSettings, TenantLimits, TenantSettings } from './jobs/queue-settings.ts'
-export type { JobState, JobStatus, QueueDescription, Schedule } from './jobs/status.ts'
+export type { JobCell, JobState, JobStatus, QueueDescription, Schedule } from './jobs/status.ts'
+export type { SignalOutcome, Stored, WaitForOptions } from './jobs/steps.ts'
 export type { JobFilter, TenantStatus } from './jobs/tenants.ts'
 export { type TestJob, type TestJobOptions, testJob } from './jobs/test-job.ts'
+export type { AskedCell } from './jobs/test-journal.ts'
 export type { WaitOptions } from './jobs/waiting.ts'
 export type { WorkOptions } from './jobs/work-options.ts'
 export { type CloseOptions, Worker } from './jobs/worker.ts'

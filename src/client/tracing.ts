@@ -30,12 +30,17 @@ export type TracingOptions = {
 const NAMES = new OptionNames<TracingOptions>('tracing', { tracerProvider: true })
 const MESSAGE_ID = 'messaging.message.id'
 
-/** Makes a span for each add, and runs each attempt in a span of the same trace. */
+/** Makes a span for each add, and runs each attempt in a span of the same trace. So do the job's children. */
 export function tracing(options: TracingOptions = {}): Middleware {
   NAMES.check(options)
   const tracer = (options.tracerProvider ?? trace).getTracer('slotcast')
   return {
     add(job, next, address) {
+      // Each attempt of a parent names its children again, so a span here would mostly tell of no add.
+      if (job.parent !== undefined) {
+        inject(context.active(), job.fields)
+        return next()
+      }
       const attributes = attributesOf('send', job.queue, job.options.id, address)
       const span = tracer.startSpan(`send ${job.queue}`, { kind: SpanKind.PRODUCER, attributes })
       return within(span, context.active(), async current => {
@@ -55,7 +60,9 @@ export function tracing(options: TracingOptions = {}): Middleware {
       const settings = { kind: SpanKind.CONSUMER, attributes, links }
       const span = tracer.startSpan(`process ${job.queue}`, settings, parent)
       return within(span, parent, async () => {
-        await next()
+        // Another middleware may have a wait of its own, whose error gets here.
+        await next().catch(error => (job.isParked ? undefined : Promise.reject(error)))
+        if (job.isParked) span.setAttribute('slotcast.parked', true)
         // The handler has returned, but its result does not count.
         if (job.signal.aborted) record(span, job.signal.reason)
       })

@@ -2,8 +2,9 @@
 
 import type { JobOutcome } from '../../gen/slotcast/v1/work.ts'
 import { durationOf, msOf } from '../consume/duration.ts'
-import { AbortedError } from '../errors.ts'
+import { AbortedError, UsageError } from '../errors.ts'
 import type { JobFailure } from './failure.ts'
+import { Journal } from './journal.ts'
 import type { Leased } from './leased-job.ts'
 
 export type Outcome = NonNullable<JobOutcome['outcome']>
@@ -23,10 +24,12 @@ export class Attempt {
   outcome: Outcome | null = null
   failure: JobFailure | undefined = undefined
   progress: Buffer | null = null
+  /** Null until the handler asks for a step or a wait. */
+  journal: Journal | null = null
   isCancelled = false
   /** The present call has not been told that the handler has begun. */
   owesStart = false
-  /** The attempt has a start, progress or an outcome that the present call has not sent yet. */
+  /** The attempt has a start, progress, a request or an outcome that the present call has not sent yet. */
   isUnsent = false
   /** Its place among the running attempts of its worker; -1: it is not running. */
   runningAt = -1
@@ -36,7 +39,7 @@ export class Attempt {
   /** Made on demand, since it is costly. */
   #controller: AbortController | null = null
 
-  /** @param changed there is a start, progress or an outcome to send */
+  /** @param changed there is a start, progress, a request or an outcome to send */
   constructor(leased: Leased, changed: (attempt: Attempt) => void) {
     this.leased = leased
     this.#changed = changed
@@ -78,6 +81,24 @@ export class Attempt {
     this.#controller ??= new AbortController()
     const what = CANCELLATIONS[reason] ?? `is cancelled: ${reason}`
     this.#controller.abort(new AbortedError(new Error(reason), `${this.title} ${what}`))
+    this.#closeJournal()
+  }
+
+  openJournal(): Journal {
+    if (this.journal !== null) return this.journal
+    this.journal = new Journal(this.leased.token, () => this.#changed(this))
+    if (this.isCancelled || this.outcome !== null) this.#closeJournal()
+    return this.journal
+  }
+
+  #closeJournal(): void {
+    this.journal?.close(
+      this.isCancelled
+        ? this.signal.reason
+        : new UsageError(
+            `the handler of ${this.title} has ended, so it has no more steps or waits`,
+          ),
+    )
   }
 
   report(progress: Buffer): void {
@@ -92,6 +113,7 @@ export class Attempt {
     if (this.#startedAt !== null) this.#endedAt = performance.now()
     this.outcome = this.isCancelled ? RELEASED : outcome
     if (!this.isCancelled) this.failure = failure
+    this.#closeJournal()
     this.#changed(this)
   }
 }

@@ -2,9 +2,18 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { limits } from '../../base/limits.ts'
+import { checkText } from '../arguments.ts'
 import { UsageError, VERDICT } from '../errors.ts'
 import type { Attempt } from './attempt.ts'
+import {
+  type AddSettings,
+  awaitChildren,
+  type ChildQueue,
+  type ChildrenOptions,
+} from './children.ts'
+import type { Ask } from './journal.ts'
 import { jsonBytesOf } from './payload.ts'
+import { awaitSignal, runStep, type Stored, sleepFor, type WaitForOptions } from './steps.ts'
 
 /** The group that all workers of a queue share. */
 export const GROUP = 'workers'
@@ -20,15 +29,22 @@ export class Job<Data> {
   readonly tenant: string | undefined
   /** The ID of its entry in the queue's stream. A delayed job gets it on arrival. */
   readonly entryId: string
-  /** 1 at the first attempt. */
+  /** 1 at the first attempt. It also counts the attempts that have parked the job. */
   readonly delivery: number
   /** The trace context that the client's propagator found. */
   readonly context: unknown
   readonly #attempt: Attempt
   readonly #group: string
+  readonly #settings: AddSettings | null
 
   /** Made by a worker. */
-  constructor(attempt: Attempt, data: Data, context: unknown, group = GROUP) {
+  constructor(
+    attempt: Attempt,
+    data: Data,
+    context: unknown,
+    group = GROUP,
+    settings: AddSettings | null = null,
+  ) {
     const { queue, id, tenant, entry, delivery } = attempt.leased
     this.data = data
     this.queue = queue
@@ -39,6 +55,7 @@ export class Job<Data> {
     this.context = context
     this.#attempt = attempt
     this.#group = group
+    this.#settings = settings
   }
 
   /** The group of its worker. */
@@ -71,6 +88,60 @@ export class Job<Data> {
   progress(value: unknown): Promise<void> {
     this.#attempt.report(jsonBytesOf('the progress', value, PROGRESS_BYTES_MAX))
     return nextTurn()
+  }
+
+  /** A wait has stopped this attempt. However the handler ends, the job is neither done nor failed, and runs again. */
+  get isParked(): boolean {
+    return this.#attempt.journal?.isParked === true
+  }
+
+  /**
+   * Runs `work` unless an earlier attempt has stored its result under `name`. If `work` throws, nothing is stored. It
+   * can also run again if its worker dies.
+   *
+   * @returns the stored JSON, also the first time
+   */
+  step<Result>(name: string, work: () => Result): Promise<Stored<Awaited<Result>>> {
+    return this.#call(name, ask => runStep(ask, name, work))
+  }
+
+  /** Parks the job until `ms` after the first call with this name. Then its handler runs again from the start. */
+  sleep(name: string, ms: number): Promise<void> {
+    return this.#call(name, ask => sleepFor(ask, ms))
+  }
+
+  /**
+   * Parks the job until `queue.signal` has sent it the signal `name`, unless that has come already.
+   *
+   * @returns the signal's value, or undefined after the timeout
+   */
+  waitFor<Value = unknown>(name: string): Promise<Value>
+  waitFor<Value = unknown>(name: string, options: WaitForOptions): Promise<Value | undefined>
+  waitFor(name: string, options: WaitForOptions = {}): Promise<unknown> {
+    return this.#call(name, ask => awaitSignal(ask, options))
+  }
+
+  /**
+   * Adds a job to `queue` for each item, only once, and parks this job until all have ended.
+   *
+   * @param items the data of the children, which must be the same in each attempt
+   * @returns their results, in the order of the items
+   * @throws ChildrenFailed unless all are done
+   */
+  children<Result = unknown, Input = unknown>(
+    name: string,
+    queue: ChildQueue<Input>,
+    items: Iterable<Input>,
+    options: ChildrenOptions<Input> = {},
+  ): Promise<Result[]> {
+    const children = { parent: { queue: this.queue, id: this.id }, queue, items, options }
+    return this.#call(name, ask => awaitChildren(ask, children, this.#settings))
+  }
+
+  #call<Result>(name: string, run: (ask: Ask) => Promise<unknown>): Promise<Result> {
+    // The broker judges the length of a name.
+    if (name !== '') checkText('the name of a step or a wait', name ?? '')
+    return this.#attempt.openJournal().call(name, run) as Promise<Result>
   }
 }
 

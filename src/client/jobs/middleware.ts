@@ -10,9 +10,9 @@ import type { AddedJob, OutgoingJob } from './new-job.ts'
  * `host:port` that the client was given.
  */
 export type Middleware = {
-  /** Runs for each job that is added, also by `addInTransaction` and `run`. It may set `job.fields` before `next`. */
+  /** Runs for each job that is added, also in a transaction or as a child. It may set `job.fields` before `next`. */
   add?(job: OutgoingJob, next: () => Promise<AddedJob>, address?: string): unknown
-  /** Runs around each attempt. `next` resolves with the handler's result. */
+  /** Runs around each attempt. `next` resolves with the handler's result, or with undefined if `job.isParked`. */
   handle?(job: Job<unknown>, next: () => Promise<unknown>, address?: string): unknown
 }
 

@@ -65,6 +65,8 @@ export type OutgoingJob = {
   readonly options: JobOptions
   /** Further fields of its entry, which workers get as `job.fields`. A recurring job stores none. */
   readonly fields: Record<string, string>
+  /** Only a child has this. Its middleware runs in each attempt of the parent, although it is added only once. */
+  readonly parent?: { readonly queue: string; readonly id: string }
 }
 
 export type Destination = {
@@ -76,6 +78,8 @@ export type Destination = {
   readonly rememberIdsMs: number | undefined
   readonly propagator: Propagator | null
   readonly hasMiddleware: boolean
+  /** Set if the jobs are children. */
+  readonly parent?: OutgoingJob['parent']
 }
 
 export type PreparedJob = {
@@ -222,6 +226,7 @@ function outgoingOf(to: Destination, data: unknown, json: string, given: JobOpti
     },
     options: Object.freeze(options),
     fields: carrierOf(to.propagator),
+    ...(to.parent && { parent: to.parent }),
   })
 }
 

@@ -1,4 +1,5 @@
-// Writes jobs as rows of an outbox table, on the caller's own connection to PostgreSQL (docs/outbox.md).
+// Writes jobs, signals and removals as rows of an outbox table, on the caller's own connection to PostgreSQL
+// (docs/outbox.md).
 
 import { JOB_OPTIONS, OWN_FIELDS } from '../../base/job-options.ts'
 import { limits } from '../../base/limits.ts'
@@ -6,8 +7,10 @@ import { PARTITIONS_MAX } from '../../base/partitions.ts'
 import { parseTableName, TABLE_NAME_RULE } from '../../base/table-name.ts'
 import { checkWhole } from '../arguments.ts'
 import { QueueFullError, UsageError } from '../errors.ts'
+import type { CallOptions } from '../executor.ts'
 import type { ClientSettings } from '../options.ts'
 import { AddLine } from './add-line.ts'
+import { type JobName, tenantOf } from './job-name.ts'
 import {
   type AddedJob,
   type AddOptions,
@@ -27,6 +30,26 @@ export type Transaction = {
 export type TransactionOptions = AddOptions & {
   /** The outbox table, as NAME or SCHEMA.NAME. Default: `slotcast_outbox`. */
   readonly table?: string
+}
+
+export type RowOptions = CallOptions & Pick<TransactionOptions, 'table' | 'tenant'>
+
+/** A signal or a removal. `json` is the column `data`, and `action` a part of the column `options`. */
+type Change = {
+  readonly job: JobName
+  readonly json: string
+  readonly action: { readonly signal: string } | { readonly remove: true }
+}
+type Columns = Record<string, string | null>
+/** `method` is the public one, for errors. `table` is SQL. */
+type Target = { readonly method: string; readonly db: Transaction; readonly table: string }
+type Row = {
+  readonly job: PreparedJob
+  readonly id: string
+  readonly checked: Promise<unknown> | null
+  /** What errors call it. */
+  readonly what: string
+  readonly columnsOf: (job: PreparedJob) => Columns
 }
 
 const YEAR_10000 = Date.UTC(10_000, 0)
@@ -53,54 +76,94 @@ export class OutboxWriter {
     to: Destination,
     db: Transaction,
     data: unknown,
-    { table = 'slotcast_outbox', ...options }: TransactionOptions,
+    { table, ...options }: TransactionOptions,
   ): Promise<string> {
-    checkTransaction(db)
+    const target = this.#targetOf('addInTransaction', db, table)
+    const id = idOrRandom(options)
+    const own = options.every ? options : { ...options, id }
+    const job = prepare({ ...to, hasMiddleware: true }, data, own)
+    const checked = to.schema && validate(job.fields[1] as string, to.schema)
+    const row = {
+      job,
+      id,
+      checked,
+      what: 'the job',
+      columnsOf: (full: PreparedJob) => rowOf(full, id),
+    }
+    await this.#insert(target, row, options)
+    return id
+  }
+
+  /** The row waits behind earlier adds, since it may be about one of them. @throws as `add` does */
+  async change(
+    to: Destination,
+    db: Transaction,
+    { job: name, json, action }: Change,
+    options: RowOptions,
+  ): Promise<void> {
+    const [verb, what] = 'signal' in action ? ['signal', 'the signal'] : ['remove', 'the removal']
+    const target = this.#targetOf(`${verb}InTransaction`, db, options.table)
+    const id = (typeof name === 'object' ? (name?.id ?? name?.entryId) : name) ?? ''
+    const tenant = tenantOf(name, options.tenant)
+    // No job is added, so neither middleware nor a propagator has a part in it.
+    const job = prepare({ ...to, hasMiddleware: false, propagator: null }, null, { id })
+    checkStorable(to, { id })
+    const given = JSON.stringify({ ...action, tenant, partitions: to.partitions })
+    const columnsOf = (): Columns => ({ queue: to.name, data: json, id, options: given })
+    await this.#insert(target, { job, id, checked: null, what, columnsOf }, options)
+  }
+
+  #targetOf(method: string, db: Transaction, table = 'slotcast_outbox'): Target {
+    checkTransaction(method, db)
     const name = typeof table === 'string' ? parseTableName(table) : null
     if (name === null) throw new UsageError(`table must be ${TABLE_NAME_RULE}`)
     const { maxQueued } = this.#settings
+    if (this.#line.length >= maxQueued) throw new QueueFullError(maxQueued)
+    return { method, db, table: name.sql }
+  }
+
+  async #insert(
+    { method, db, table }: Target,
+    { job, id, checked, what, columnsOf }: Row,
+    { deadlineMs = this.#settings.deadlineMs, signal }: CallOptions,
+  ): Promise<void> {
     const line = this.#line
-    if (line.length >= maxQueued) throw new QueueFullError(maxQueued)
-    const id = idOrRandom(options)
-    const { deadlineMs = this.#settings.deadlineMs, signal, every } = options
-    const job = prepare({ ...to, hasMiddleware: true }, data, every ? options : { ...options, id })
-    const checked = to.schema && validate(job.fields[1] as string, to.schema)
     const wasOpen = statusOf(db) === 'T'
     let isLate = false
     const checkOpen = (consequence: string): void => {
       if (isLate && wasOpen && statusOf(db) === 'I')
-        throw new UsageError(`await addInTransaction before the transaction ends: ${consequence}`)
+        throw new UsageError(`await ${method} before the transaction ends: ${what} ${consequence}`)
     }
-    const turn = line.enter(to.name)
+    const turn = line.enter(job.to.name)
     const insert = async (full: PreparedJob): Promise<AddedJob> => {
-      const row = rowOf(full, id)
-      checkOpen('the job was not added')
-      const inserted = db.query(statementOf(name.sql, Object.keys(row)), Object.values(row))
+      const row = columnsOf(full)
+      checkOpen('was not added')
+      const inserted = db.query(statementOf(table, Object.keys(row)), Object.values(row))
       line.leave(turn)
       await inserted
-      checkOpen('the job was added outside of it')
+      checkOpen('was added outside of it')
       return { id, entryId: id, ...(job.tenant && { tenant: job.tenant }), duplicate: false }
     }
     try {
       const added = line.add(job, checked, turn, { deadlineMs, restarts: false, signal }, insert)
       isLate = !turn.isOver
-      return (await added).id
+      await added
     } finally {
       line.leave(turn)
     }
   }
 }
 
-function checkTransaction(db: Transaction): void {
+function checkTransaction(method: string, db: Transaction): void {
   if (typeof db?.query !== 'function')
     throw new UsageError(
-      'addInTransaction first takes the connection of a transaction, with a method query(text, values)',
+      `${method} first takes the connection of a transaction, with a method query(text, values)`,
     )
   // These are a Pool of pg, and a DataSource of TypeORM or its own EntityManager.
   const isPooled = 'getRepository' in db && !(db as { queryRunner?: unknown }).queryRunner
   if ('totalCount' in db || isPooled)
     throw new UsageError(
-      'addInTransaction needs the connection that runs the transaction. A pool would insert the job on another one',
+      `${method} needs the connection that runs the transaction. A pool would insert the row on another one`,
     )
 }
 
@@ -109,17 +172,21 @@ function statusOf(db: Transaction): unknown {
   return (db as { getTransactionStatus?(): unknown }).getTransactionStatus?.()
 }
 
-/** Refuses what would abort the transaction, and sizes and times that the relay would reject. @throws UsageError */
-function rowOf(job: PreparedJob, id: string): Record<string, string | null> {
-  const { to, fields } = job
-  const { at = null, every, order } = (job.outgoing as OutgoingJob).options
-  for (const [what, text] of Object.entries({ 'the name of a queue': to.name, id, order }))
+function checkStorable(to: Destination, texts: Record<string, string | undefined>): void {
+  for (const [what, text] of Object.entries({ 'the name of a queue': to.name, ...texts }))
     if (text?.includes('\0'))
       throw new UsageError(`${what} has a NUL character, which PostgreSQL cannot store`)
-  if (Number(at) >= YEAR_10000) throw new UsageError('at must be before the year 10000')
-  if (typeof every?.rule === 'number') checkWhole('every.rule', every.rule, INTERVAL_MS_MIN)
   if (Number(to.partitions) > PARTITIONS_MAX)
     throw new UsageError(`a queue has at most ${PARTITIONS_MAX} partitions`)
+}
+
+/** Refuses what would abort the transaction, and sizes and times that the relay would reject. @throws UsageError */
+function rowOf(job: PreparedJob, id: string): Columns {
+  const { to, fields } = job
+  const { at = null, every, order } = (job.outgoing as OutgoingJob).options
+  checkStorable(to, { id, order })
+  if (Number(at) >= YEAR_10000) throw new UsageError('at must be before the year 10000')
+  if (typeof every?.rule === 'number') checkWhole('every.rule', every.rule, INTERVAL_MS_MIN)
   const given = optionsOf(job)
   for (const [what, ms] of Object.entries({ ...given, 'every.rule': every?.rule }))
     if (typeof ms === 'number' && ms > limits.durationMsMax)

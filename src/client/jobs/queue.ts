@@ -1,6 +1,6 @@
 // A queue of jobs: a stream with the group `workers` (docs/jobs.md), or one for each partition (docs/partitions.md).
 
-import { TENANTS_LEVEL } from '../../base/level.ts'
+import { JOURNAL_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import {
@@ -43,7 +43,7 @@ import {
   type NewJob,
   prepare,
 } from './new-job.ts'
-import type { OutboxWriter, Transaction, TransactionOptions } from './outbox-writer.ts'
+import type { OutboxWriter, RowOptions, Transaction, TransactionOptions } from './outbox-writer.ts'
 import { type Schema, storedValueOf } from './payload.ts'
 import {
   checkCount,
@@ -65,6 +65,7 @@ import {
   stateNumberOf,
   statusOf,
 } from './status.ts'
+import { type SignalOutcome, signalBytesOf } from './steps.ts'
 import {
   checkTenant,
   FILTER_NAMES,
@@ -108,6 +109,7 @@ export type RunOptions = Omit<AddOptions, 'every' | 'skipIfWaiting' | 'keepResul
 }
 
 export type LookUpOptions = GroupOptions & TenantOption
+export type SignalOptions = CallOptions & TenantOption
 export type FilterOptions = GroupOptions & JobFilter
 
 export type ListOptions = FilterOptions & {
@@ -133,6 +135,8 @@ const TRANSACTION_NAMES = new OptionNames<TransactionOptions>(
   { ...JOB, table: true, ...CALL },
   JOB_HINTS,
 )
+const SIGNAL_NAMES = new OptionNames<SignalOptions>('signal', { tenant: true, ...CALL })
+const ROW_NAMES = new OptionNames<RowOptions>('this call', { tenant: true, table: true, ...CALL })
 const JOB_NAMES = new OptionNames<NewJob>('a job', { data: true, ...JOB }, JOB_HINTS)
 const RUN_NAMES = new OptionNames<RunOptions>('run', { waitMs: true, ...ONCE, ...CALL }, JOB_HINTS)
 const WAIT_NAMES = new OptionNames<WaitOptions>('wait', {
@@ -269,6 +273,29 @@ export class Queue<Data = unknown, Input = Data> {
     return await this.#host.outbox.add(this.#destination, db, data, TRANSACTION_NAMES.take(options))
   }
 
+  /** Like `signal`, but as a row of the outbox that commits with the caller's transaction. See `addInTransaction`. */
+  async signalInTransaction(
+    db: Transaction,
+    job: JobName,
+    name: string,
+    value?: unknown,
+    options: RowOptions = {},
+  ): Promise<void> {
+    const json = signalBytesOf(name, value).toString()
+    const change = { job, json, action: { signal: name } }
+    await this.#host.outbox.change(this.#destination, db, change, ROW_NAMES.take(options))
+  }
+
+  /** Like `remove`, but as a row of the outbox that commits with the caller's transaction. See `addInTransaction`. */
+  async removeInTransaction(
+    db: Transaction,
+    job: JobName,
+    options: RowOptions = {},
+  ): Promise<void> {
+    const change = { job, json: 'null', action: { remove: true } } as const
+    await this.#host.outbox.change(this.#destination, db, change, ROW_NAMES.take(options))
+  }
+
   /**
    * Adds any number of jobs, each exactly once, and those of one `order` in their order. It copies an array or a Set at
    * once, and reads any other iterable only as fast as the cluster takes the jobs.
@@ -316,6 +343,27 @@ export class Queue<Data = unknown, Input = Data> {
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
     const { job: selector } = await this.#select(job, { ...options, group: GROUP })
     return (await resultOf(this.#host.calls, this.name, selector, options)) as Result
+  }
+
+  /**
+   * Gives a job the value that `job.waitFor(name)` returns, also before the job waits for it. It is safe to repeat.
+   *
+   * @param value default: `true`
+   * @throws ReplyError with the reason NO_SUCH_JOB if the job is unknown or done
+   */
+  async signal(
+    job: JobName,
+    name: string,
+    value?: unknown,
+    given: SignalOptions = {},
+  ): Promise<SignalOutcome> {
+    const options = SIGNAL_NAMES.take(given)
+    const signal = { queue: this.name, name, value: signalBytesOf(name, value) }
+    const { job: selector } = await this.#select(job, { ...options, group: GROUP })
+    await this.#host.version.require('signal', options, JOURNAL_LEVEL)
+    const request = { ...signal, job: selector }
+    const { outcome } = await this.#host.calls.changing(service.signal, request, options)
+    return outcome as SignalOutcome
   }
 
   /** @returns undefined: the queue does not know what became of it */

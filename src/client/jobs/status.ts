@@ -37,6 +37,28 @@ export type JobStatus = Partial<JobStory> & {
   readonly times: Readonly<
     Record<'addedAt' | 'dueAt' | 'startedAt' | 'endedAt', number | undefined>
   >
+  /** The name of a cell that a parked job waits for. Its state is `delayed`. */
+  readonly waitsFor?: string
+  /** Oldest first. Only `get` tells them, and a job that is done has none. */
+  readonly cells?: readonly JobCell[]
+  /** The job that has added this one as a child. It has the same tenant. */
+  readonly parent?: { readonly queue: string; readonly id: string }
+}
+
+/** A step, a sleep, a signal or a set of children. */
+export type JobCell = {
+  readonly name: string
+  readonly kind: 'step' | 'sleep' | 'signal' | 'children'
+  /** Only a signal has `timeout`, and only children have `failed`. */
+  readonly state: 'waiting' | 'done' | 'timeout' | 'failed'
+  /** The step's result or the signal's value, unless it has more than 1 KiB. */
+  readonly value: unknown
+  readonly valueBytes: number
+  readonly times: Readonly<Record<'startedAt' | 'dueAt' | 'endedAt', number | undefined>>
+  /** The `id` of each child is `idPrefix` and its index. */
+  readonly children?: Readonly<
+    Record<'queue' | 'idPrefix', string> & Record<'count' | 'done' | 'failed', number>
+  >
 }
 
 export type Schedule = {
@@ -106,6 +128,25 @@ export function statusOf(job: wire.Job): JobStatus & JobStory {
       startedAt: job.startTime && msOf(job.startTime),
       endedAt: job.endTime && msOf(job.endTime),
     },
+    ...(job.waitsFor && { waitsFor: job.waitsFor }),
+    ...(job.cells.length > 0 && { cells: job.cells.map(cellOf) }),
+    ...(job.parent && { parent: job.parent }),
+  }
+}
+
+function cellOf(cell: wire.JobCell): JobCell {
+  return {
+    name: cell.name,
+    kind: cell.kind as JobCell['kind'],
+    state: cell.state as JobCell['state'],
+    value: storedValueOf(cell.value),
+    valueBytes: cell.valueBytes,
+    times: {
+      startedAt: cell.startTime && msOf(cell.startTime),
+      dueAt: cell.dueTime && msOf(cell.dueTime),
+      endedAt: cell.endTime && msOf(cell.endTime),
+    },
+    ...(cell.children && { children: cell.children }),
   }
 }
 

@@ -1,8 +1,10 @@
 // A worker's call of JobService.Work. After a break it opens another, which takes over the jobs and their outcomes.
 
+import { JOURNAL_LEVEL } from '../../base/level.ts'
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
 import { JobServiceWorkRequest, type WorkOpen } from '../../gen/slotcast/v1/work.ts'
 import { durationOf, msOf } from '../consume/duration.ts'
+import { ReplyError } from '../errors.ts'
 import type { ClientSettings } from '../options.ts'
 import type { ClusterMap } from '../routes/cluster-map.ts'
 import { Refusals } from '../routes/refusals.ts'
@@ -21,12 +23,13 @@ const METHOD = {
   responseDeserialize: readWorkFrame,
 }
 
-/** One result may exceed it. */
+/** One result or request may exceed it. */
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024
 /** How long progress waits for newer progress. */
 const PROGRESS_MS = 100
 const WARN_AFTER_MS = 10_000
 const WARN_EVERY_MS = 60_000
+const NO_CELLS = `ERR steps, sleeps, signals and children need cluster version ${JOURNAL_LEVEL} or later; upgrade all nodes`
 
 /** What the workers of a client share. */
 export type LinkSource = {
@@ -71,7 +74,8 @@ function addNews(frame: JobServiceWorkRequest, attempt: Attempt): number {
   if (progress !== null) frame.progress.push({ token, value: progress })
   if (outcome !== null) frame.outcomes.push({ token, outcome, failure })
   let bytes = token.length + (progress?.length ?? 0)
-  if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
+  if (outcome?.$case === 'parked') bytes += Buffer.byteLength(outcome.value.cells.join())
+  else if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
   return failure === undefined ? bytes : bytes + Buffer.byteLength(String(failure))
 }
 
@@ -90,6 +94,8 @@ export class WorkLink {
   #isHeard = false
   /** The node ends the present call, because the first queue has turned out to have partitions. */
   #isRelocating = false
+  /** The node of the present call would never answer a request for a cell. */
+  #lacksCells = false
   #wasReady = false
   #isPinged = false
   #isDraining = false
@@ -138,20 +144,21 @@ export class WorkLink {
     const heartbeatMs = (silenceMs * this.#search.patience) / 2
     this.#isHeard = false
     this.#isRelocating = false
+    this.#lacksCells = false
     this.#call = new HeartbeatCall(address, credentials, METHOD, heartbeatMs, {
       received: frame => this.#received(address, frame),
       broke: reason => this.#broke(address, reason),
     })
     for (const attempt of this.#held.all()) {
       attempt.owesStart = attempt.elapsedMs !== null
+      attempt.journal?.repeat()
       this.#noteUnsent(attempt)
     }
     this.#flush({ ...this.#open, keys: [], held: this.#heldTokens, resumes: this.#wasReady })
   }
 
   #received(address: string, frame: WorkFrame): void {
-    if (!this.#isHeard) this.#refusals.record(address, null)
-    this.#isHeard = true
+    if (!this.#isHeard) this.#heardFirst(address, frame)
     if (frame.partitions.length > 0) {
       this.#isRelocating ||= !this.#open.partitions[0] && Boolean(frame.partitions[0])
       this.#open = { ...this.#open, partitions: frame.partitions }
@@ -171,7 +178,26 @@ export class WorkLink {
     for (const token of frame.confirmed) this.#held.confirm(token)
     const attempts = this.#hold(frame)
     for (const { token, reason } of frame.cancelled) this.#cancel(token, reason)
+    for (const answer of frame.cells) this.#held.get(answer.token)?.journal?.take(answer)
     if (attempts.length > 0) this.#host.arrived(attempts)
+  }
+
+  #heardFirst(address: string, { servesCells }: WorkFrame): void {
+    this.#isHeard = true
+    this.#refusals.record(address, null)
+    this.#lacksCells = !servesCells
+    for (const attempt of this.#held.all()) this.#refuseCells(attempt)
+  }
+
+  #refuseCells({ journal }: Attempt): void {
+    if (this.#lacksCells) journal?.fail(new ReplyError(NO_CELLS, false, 'NOT_UPGRADED'))
+  }
+
+  /** A handler waits for its answers without a limit, so `close` would never end while the cluster is away. */
+  #giveUpRequests(): void {
+    const since = performance.now() - this.#settings.deadlineMs
+    for (const { journal, leased } of this.#held.all())
+      if (journal !== null && journal.waitsSince <= since) this.#cancel(leased.token, 'lost')
   }
 
   #hold({ jobs }: WorkFrame): Attempt[] {
@@ -210,6 +236,7 @@ export class WorkLink {
       this.end(fault)
       return
     }
+    if (this.#isDraining) this.#giveUpRequests()
     const now = performance.now()
     this.#warnAt ??= now + WARN_AFTER_MS
     if (now >= this.#warnAt) {
@@ -232,7 +259,9 @@ export class WorkLink {
 
   readonly #changed = (attempt: Attempt): void => {
     this.#noteUnsent(attempt)
-    if (attempt.outcome !== null || attempt.owesStart) this.#schedule()
+    this.#refuseCells(attempt)
+    if (attempt.outcome !== null || attempt.owesStart || attempt.journal?.hasUnsent)
+      this.#schedule()
     else this.#progressTimer ??= setTimeout(() => this.#flush(), PROGRESS_MS)
   }
 
@@ -246,21 +275,30 @@ export class WorkLink {
   #flush(open?: WorkOpen): void {
     clearTimeout(this.#progressTimer)
     this.#progressTimer = undefined
-    if (this.#call === null) return
+    const call = this.#call
+    if (call === null) return
     // The node ignores the tokens whose outcomes it has. Others may still be behind large results.
     const running = this.#isPinged ? this.#heldTokens : []
     let frame = { ...JobServiceWorkRequest.create(), open, running, drain: this.#isDraining }
     let bytes = 0
+    const beginFrame = (): void => {
+      call.write(frame)
+      frame = JobServiceWorkRequest.create()
+      bytes = 0
+    }
     for (const attempt of this.#unsent) {
-      if (bytes >= FRAME_BYTES_SOFT_MAX) {
-        this.#call.write(frame)
-        frame = JobServiceWorkRequest.create()
-        bytes = 0
-      }
+      if (bytes >= FRAME_BYTES_SOFT_MAX) beginFrame()
       attempt.isUnsent = false
       bytes += addNews(frame, attempt)
+      if (attempt.journal === null) continue
+      for (const each of attempt.journal.takeUnsent()) {
+        // A large request may need a whole frame.
+        if (bytes + each.bytes > FRAME_BYTES_SOFT_MAX) beginFrame()
+        frame.cells.push(each.request)
+        bytes += each.bytes
+      }
     }
-    this.#call.write(frame)
+    call.write(frame)
     this.#unsent = []
     this.#isPinged = false
   }

@@ -67,6 +67,7 @@ export function openOf(
     reportsStarts: true,
     takesSeries: true,
     takesFullSeries: true,
+    takesCells: true,
     group: group ?? '',
     worker,
     concurrency,

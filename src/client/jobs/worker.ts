@@ -201,24 +201,43 @@ export class Worker {
     let job: Job<unknown> | null = null
     const inner: Inner | null = chain && { scope: null }
     try {
-      job = new Job(attempt, value, this.#contextOf(attempt), this.#group)
+      job = new Job(attempt, value, this.#contextOf(attempt), this.#group, this.#settings)
       attempt.start()
-      let result = inner ? chain?.(job, this.#handleIn.bind(this, inner, job)) : this.#handler(job)
+      let result = inner
+        ? chain?.(job, this.#handleIn.bind(this, inner, attempt, job))
+        : this.#handler(job)
       if (isPromise(result)) result = await result
       const isKept = attempt.leased.keepResult && result !== undefined
-      this.#end(attempt, isKept ? doneWith(attempt, result) : DONE)
+      if (attempt.journal !== null && (await attempt.journal.settle())) this.#park(attempt)
+      else this.#end(attempt, isKept ? doneWith(attempt, result) : DONE)
     } catch (error) {
-      if (inner?.scope) inner.scope.runInAsyncScope(this.#fail, this, attempt, error, job)
+      if (attempt.journal !== null && (await attempt.journal.settle())) this.#park(attempt)
+      else if (inner?.scope) inner.scope.runInAsyncScope(this.#fail, this, attempt, error, job)
       else this.#fail(attempt, error, job)
     }
   }
 
-  #handleIn(inner: Inner, job: Job<unknown>): unknown {
+  /** Middleware wraps the steps that are still running too, and gets no error of a handler whose job parks. */
+  async #handleIn(inner: Inner, attempt: Attempt, job: Job<unknown>): Promise<unknown> {
+    try {
+      const result = await this.#callIn(inner, job)
+      return attempt.journal !== null && (await attempt.journal.settle()) ? undefined : result
+    } catch (error) {
+      if (attempt.journal !== null && (await attempt.journal.settle())) return undefined
+      throw error
+    }
+  }
+
+  #callIn(inner: Inner, job: Job<unknown>): unknown {
     try {
       return this.#handler(job)
     } finally {
       inner.scope = new AsyncResource(SCOPE)
     }
+  }
+
+  #park(attempt: Attempt): void {
+    this.#end(attempt, { $case: 'parked', value: { cells: attempt.journal?.parkedFor ?? [] } })
   }
 
   #fail(attempt: Attempt, error: unknown, job: Job<unknown> | null): void {
@@ -278,8 +297,8 @@ export class Worker {
   #abandon(): void {
     for (const attempt of this.#running.splice(0)) {
       attempt.runningAt = -1
-      attempt.end(RELEASED)
       attempt.cancel('the worker has closed')
+      attempt.end(RELEASED)
     }
     this.#wake()
   }

@@ -24,7 +24,7 @@ const childOf = ({ cells }, index) => `${cells.at(-1).children.idPrefix}${index}
 
 /** @returns the status of the job, once it waits for the cell `name` */
 async function parked(program, queue, id, name, tenant?) {
-  let job
+  let job = null
   await soon(`${id} of ${queue} waits for ${name}`, async () => {
     job = await program.ask('get', queue, { id, tenant })
     return job?.waitsFor === name

@@ -28,11 +28,48 @@ function add({ tag, queue, partitions, rememberIdsMs, data, traceparent, ...opti
     )
 }
 
+const ITEMS = {
+  step: (job, { step: name, value, resultBytes, fail, sleepMs }) =>
+    job.step(name, async () => {
+      tell('ran', { queue: job.queue, entryId: job.entryId, name })
+      if (sleepMs) await sleep(sleepMs)
+      if (fail) throw new Error(fail)
+      return resultBytes ? 'x'.repeat(resultBytes) : value
+    }),
+  sleep: (job, { sleep: name, ms }) => job.sleep(name, ms),
+  waitFor: (job, { waitFor: name, timeoutMs }) => job.waitFor(name, { timeoutMs }),
+  children(job, { children: name, queue, partitions, jobs, timeoutMs }) {
+    const own = jobs.map(({ data: _, ...options }) => options)
+    const items = jobs.map(({ data }) => data)
+    active = job.context
+    return job.children(name, open(queue, partitions), items, {
+      waitMs: timeoutMs,
+      each: (_, index) => own[index],
+    })
+  },
+  all: (job, { all }) => Promise.all(all.map(item => follow(job, item))),
+}
+
+async function follow(job, item) {
+  try {
+    return (await ITEMS[Object.keys(ITEMS).find(kind => kind in item)](job, item)) ?? null
+  } catch (error) {
+    if (!item.catches) throw error
+    return { caught: error.message, outcomes: error.outcomes }
+  }
+}
+
+function onFailure(error, { queue, entryId, data }) {
+  if (data?.plan) tell('failureHook', { queue, entryId, text: error.message })
+}
+
 async function handle(job) {
   const { queue, id, tenant, entryId, delivery, data, context, signal } = job
   tell('started', { queue, id, tenant, entryId, delivery, data, traceparent: context })
   if (data?.progress) await job.progress(data.progress)
   if (data?.blockMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data.blockMs)
+  const values = data?.plan && []
+  for (const item of data?.plan ?? []) values.push(await follow(job, item))
   if (data?.hangMs) await sleep(data.hangMs)
   if (data?.sleepMs) await sleep(data.sleepMs, null, { signal }).catch(() => {})
   if (signal.aborted) return tell('lost', { queue, entryId })
@@ -44,10 +81,11 @@ async function handle(job) {
   if (data?.reject) throw new UnrecoverableError(data.reject)
   tell('finished', { queue, entryId })
   if (data?.resultBytes) return 'x'.repeat(data.resultBytes)
-  return data?.badResult ? Number.NaN : data?.result
+  return data?.badResult ? Number.NaN : data?.result === undefined ? values : data.result
 }
 
-function work({ queue, queues, partitions, ...options }) {
+function work({ queue, queues, partitions, ...given }) {
+  const options = { ...given, onFailure }
   const worker = queues
     ? client.work(queues, handle, options)
     : open(queue, partitions).work(handle, options)
@@ -78,6 +116,8 @@ const CALLS = {
   removeAll: (queue, { state, ...filter }) => queue.removeAll(state, filter),
   retry: onJob('retry'),
   remove: onJob('remove'),
+  signal: async (queue, { name, value, tenant, ...which }) =>
+    queue.signal(await chosen(queue, which), name, value, { tenant }),
   schedules: queue => queue.schedules(),
   removeSchedule: (queue, { name }) => queue.removeSchedule(name),
   configure: (queue, settings) => queue.configure(settings),

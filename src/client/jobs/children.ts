@@ -1,0 +1,184 @@
+// Builds the children of a handler as `add` builds a job, and reads their outcomes.
+
+import { OWN_FIELDS } from '../../base/job-options.ts'
+import { NewJob as JobMessage } from '../../gen/slotcast/v1/job.ts'
+import type { ChildOutcomes } from '../../gen/slotcast/v1/work.ts'
+import { checkText, kindOf } from '../arguments.ts'
+import { durationOf } from '../consume/duration.ts'
+import { ProtocolError, UnrecoverableError, UsageError } from '../errors.ts'
+import { OptionNames } from '../option-names.ts'
+import type { Propagator } from '../propagator.ts'
+import type { Ask } from './journal.ts'
+import {
+  type AddedJob,
+  type AddOptions,
+  type Destination,
+  type OutgoingJob,
+  type PreparedJob,
+  prepare,
+  withFields,
+} from './new-job.ts'
+import { type Schema, storedValueOf, validate } from './payload.ts'
+import { limitOf } from './steps.ts'
+
+/** As for `add`. `timeoutMs` limits each attempt of the child. */
+export type ChildOptions = Pick<AddOptions, 'order' | 'delayMs' | 'at' | 'timeoutMs'>
+
+export type ChildrenOptions<Input = unknown> = ChildOptions & {
+  /** Children that have not ended this long after the first call are removed, and have failed. Default: no limit. */
+  readonly waitMs?: number
+  /** Gives one child options of its own, which take the place of those for all. */
+  readonly each?: (data: Input, index: number) => ChildOptions | undefined
+}
+
+export type ChildOutcome = {
+  /** The `id` that the child has in its queue. */
+  readonly id: string
+  readonly state: 'done' | 'dead' | 'removed' | 'lost' | 'timeout'
+  /** What its handler has returned, if it is done. */
+  readonly result: unknown
+  /** The reason, unless it is done. */
+  readonly error: string | undefined
+}
+
+/** Not all children are done. Unless the handler catches this error, its job becomes a dead letter at once. */
+export class ChildrenFailed extends UnrecoverableError {
+  /** Those of all children, in the order of their data. */
+  readonly outcomes: readonly ChildOutcome[]
+
+  constructor(message: string, outcomes: readonly ChildOutcome[]) {
+    super(message)
+    Object.defineProperty(this, 'name', { value: 'ChildrenFailed' })
+    this.outcomes = outcomes
+  }
+}
+
+/** What children take from the client of their parent's worker. */
+export type AddSettings = {
+  readonly propagator: Propagator | null
+  readonly middleware: {
+    readonly add: ((job: OutgoingJob, core: () => AddedJob) => Promise<AddedJob>) | null
+  }
+}
+
+type Handle = {
+  readonly name: string
+  readonly partitions?: number | undefined
+  readonly schema?: Schema<unknown> | null
+}
+
+/** What `client.queue` returns, or only the name of a queue. `add` gives the type of the data, and is not called. */
+export type ChildQueue<Input> = string | (Handle & { add(data: Input): unknown })
+
+export type Children<Input> = {
+  readonly parent: { readonly queue: string; readonly id: string }
+  readonly queue: ChildQueue<Input>
+  readonly items: Iterable<Input>
+  readonly options: ChildrenOptions<Input>
+}
+
+const CHILD = { order: true, delayMs: true, at: true, timeoutMs: true } as const
+const HINTS = {
+  id: 'the broker names children',
+  tenant: 'children have the tenant of their parent',
+  keepResult: 'the results of children are always kept',
+}
+const CHILD_NAMES = new OptionNames<ChildOptions>('a child', CHILD, HINTS)
+const NAMES = new OptionNames<ChildrenOptions<never>>(
+  'children',
+  { ...CHILD, waitMs: true, each: true },
+  HINTS,
+)
+/** What middleware gets from `next`. The broker names the children later, and adds them only once. */
+const UNNAMED: AddedJob = Object.freeze({ id: '', entryId: '', duplicate: false })
+
+/** @returns their results @throws ChildrenFailed; UsageError */
+export async function awaitChildren<Input>(
+  ask: Ask,
+  { parent, queue, items, options }: Children<Input>,
+  settings: AddSettings | null,
+): Promise<unknown[]> {
+  NAMES.check(options)
+  const { waitMs, each, ...shared } = options
+  const timeout = limitOf('waitMs', waitMs)
+  if (each !== undefined && typeof each !== 'function')
+    throw new UsageError('each must be a function')
+  if (typeof items !== 'object' || !(Symbol.iterator in Object(items)))
+    throw new UsageError(`children takes a list with the data of each child, not ${kindOf(items)}`)
+  const to = { ...destinationOf(queue, settings), parent }
+  // All are copied before the first wait, since the handler may change them.
+  const prepared = Array.from(items, (data, index) => {
+    const given = each?.(data, index) ?? {}
+    CHILD_NAMES.check(given)
+    const own = { ...shared, ...given }
+    return { job: prepare(to, data, own), message: messageOf(own) }
+  })
+  const jobs: JobMessage[] = []
+  for (const { job, message } of prepared) {
+    if (to.schema !== null) await validate(job.fields[1] as string, to.schema)
+    jobs.push(withContent(message, await throughMiddleware(job, settings)))
+  }
+  const value = { queue: to.name, partitions: to.partitions, jobs, timeout }
+  const answer = await ask({ $case: 'children', value })
+  if (answer.$case !== 'children') throw new ProtocolError('the answer has no children')
+  return resultsOf(answer.value)
+}
+
+function destinationOf(queue: string | Handle, settings: AddSettings | null): Destination {
+  const handle: Handle = typeof queue === 'string' ? { name: queue } : queue
+  checkText('the queue of children', handle?.name ?? '')
+  return {
+    name: handle.name,
+    partitions: handle.partitions,
+    schema: handle.schema ?? null,
+    rememberIdsMs: undefined,
+    propagator: settings?.propagator ?? null,
+    hasMiddleware: Boolean(settings?.middleware.add),
+  }
+}
+
+async function throughMiddleware(
+  job: PreparedJob,
+  settings: AddSettings | null,
+): Promise<PreparedJob> {
+  const { outgoing } = job
+  let full = job
+  if (outgoing !== null)
+    await settings?.middleware.add?.(outgoing, () => {
+      full = withFields(job, outgoing.fields)
+      return UNNAMED
+    })
+  return full
+}
+
+/** `prepare` has checked the options. */
+function messageOf({ order = '', delayMs, at, timeoutMs }: ChildOptions): JobMessage {
+  const message = JobMessage.create({ order })
+  if (timeoutMs !== undefined) message.timeout = durationOf(timeoutMs)
+  if (typeof delayMs === 'number') message.when = { $case: 'delay', value: durationOf(delayMs) }
+  else if ((at ?? null) !== null) message.when = { $case: 'at', value: durationOf(Number(at)) }
+  return message
+}
+
+function withContent(message: JobMessage, { fields: words }: PreparedJob): JobMessage {
+  const bytesAt = (i: number): Buffer => Buffer.from(words[i] as string)
+  const fields = words.flatMap((name, i) =>
+    i % 2 === 0 && !OWN_FIELDS.includes(name as string)
+      ? { name: bytesAt(i), value: bytesAt(i + 1) }
+      : [],
+  )
+  return { ...message, data: bytesAt(1), fields }
+}
+
+function resultsOf({ outcomes, failure }: ChildOutcomes): unknown[] {
+  if (failure === '') return outcomes.map(({ result }) => storedValueOf(result))
+  throw new ChildrenFailed(
+    failure,
+    outcomes.map(({ id, state, result, error }) => ({
+      id,
+      state: state as ChildOutcome['state'],
+      result: storedValueOf(result),
+      error: error || undefined,
+    })),
+  )
+}
