@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
 import {
@@ -223,6 +223,60 @@ test('each attempt runs in a child of the span that has added its job', LIMIT, a
   await eventually(() => spans('process traced').length === 4)
   assert.equal(parentOf(spans('process traced')[3]), undefined)
   assert.deepEqual(spans('process traced')[3].links, [])
+})
+
+test('one trace covers a tree of jobs, in which parking is no failure', LIMIT, async t => {
+  const logged = t.mock.method(console, 'error', () => {})
+  const seen = []
+  const watcher = {
+    add(job, next) {
+      if (job.parent) job.fields.from = `${job.parent.queue} ${job.parent.id}`
+      return next()
+    },
+    async handle(job, next) {
+      const result = await next().catch(String)
+      if (job.queue === 'tree') seen.push([job.isParked, result])
+    },
+  }
+  const client = await clientWith([tracing({ tracerProvider }), watcher])
+  const [tree, leaves] = [client.queue('tree'), client.queue('leaves')]
+  await inSpan('planting', () => tree.add(null, { id: 'a', keepResult: true }))
+  tree.work(async job => {
+    void job.step('beside', () => inSpan('beside', () => sleep(100)))
+    return await job.children('c', leaves, [1, 2])
+  })
+  await eventually(() => seen.length === 1)
+  assert.equal(spans('beside').length, 1, 'middleware wraps the steps that were still running')
+  leaves.work(job => job.fields.from)
+  const results = ['tree a', 'tree a']
+  assert.deepEqual(await tree.wait('a'), results)
+  assert.deepEqual(seen, [
+    [true, undefined],
+    [false, results],
+  ])
+  const [first, second] = spans('process tree')
+  assert.deepEqual(
+    [first, second].map(each => each.attributes['slotcast.parked']),
+    [true, undefined],
+  )
+  assert.deepEqual(
+    [...spans('beside'), ...spans('process leaves')].map(parentOf),
+    Array(3).fill(idOf(first)),
+  )
+  for (const span of [first, second, ...spans('process leaves')]) {
+    assert.equal(span.spanContext().traceId, spans('planting')[0].spanContext().traceId)
+    assert.deepEqual([span.status.code, span.events], [SpanStatusCode.UNSET, []])
+  }
+  assert.deepEqual([spans('send leaves'), logged.mock.calls], [[], []])
+})
+
+test('the schema of their queue refuses children before any is added', LIMIT, async () => {
+  const validate = async value => (value > 0 ? { value } : { issues: [{ message: 'too small' }] })
+  const checked = plain.queue('checked-children', { schema: { '~standard': { validate } } })
+  const parents = plain.queue('checking-parents')
+  parents.work(job => job.children('c', checked, [1, 0]).catch(error => error.message))
+  assert.equal(await parents.run(null), 'invalid data: too small')
+  assert.deepEqual(await waiting(checked.name), [])
 })
 
 test('spans and logs name only the type of an error that may quote the data', LIMIT, async t => {

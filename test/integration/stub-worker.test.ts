@@ -15,6 +15,8 @@ import {
   JobServiceClient,
   JobServiceConfigureRequest,
   JobServiceDescribeRequest,
+  JobServiceGetRequest,
+  JobServiceSignalRequest,
   JobServiceWaitRequest,
 } from '../../src/gen/slotcast/v1/job_service.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
@@ -27,6 +29,7 @@ const PYTHON = '/usr/bin/python3'
 const PLUGIN = '/usr/bin/grpc_python_plugin'
 const PROTO = join(import.meta.dirname, '../../proto')
 const WORKER = join(import.meta.dirname, '../../examples/stub-worker/worker.py')
+const STEPS = join(import.meta.dirname, '../../examples/stub-worker/steps.py')
 const QUEUE = 'squares'
 const JOBS = 40
 const LEASE_S = 4
@@ -44,6 +47,8 @@ const REQUESTS = {
   add: JobServiceAddRequest,
   configure: JobServiceConfigureRequest,
   describe: JobServiceDescribeRequest,
+  get: JobServiceGetRequest,
+  signal: JobServiceSignalRequest,
   wait: JobServiceWaitRequest,
 }
 
@@ -66,8 +71,15 @@ function makeStubs(t: TestContext): string {
   return stubs
 }
 
-function startWorker(t: TestContext, stubs: string, address: string, queue: string) {
-  const child = spawn(PYTHON, [WORKER, address, queue], {
+function startWorker(
+  t: TestContext,
+  stubs: string,
+  address: string,
+  queue: string,
+  childQueue?: string,
+) {
+  const args = childQueue ? [STEPS, address, queue, childQueue] : [WORKER, address, queue]
+  const child = spawn(PYTHON, args, {
     env: { ...process.env, PYTHONPATH: stubs },
   })
   t.after(() => child.kill('SIGKILL'))
@@ -133,6 +145,36 @@ test('at a follower it does each job once, through a broken call and a kill of t
     await call(node, 'add', { jobs: [{ id: 'long', data }] })
     const { job } = await call(node, 'wait', { id: 'long' })
     assert.deepEqual([job.state, job.deliveries], [JobState.JOB_STATE_DONE, 1])
+  })
+})
+
+test('with stubs, a job has a step, children and a wait', { skip, timeout: 180_000 }, async t => {
+  const stubs = makeStubs(t)
+  await LocalCluster.run({ nodes: 1 }, async cluster => {
+    const [address, queue] = [cluster.grpcAddress(1), 'orders']
+    const node = clientAt(t, address)
+    const parents = startWorker(t, stubs, address, queue, QUEUE)
+    startWorker(t, stubs, address, QUEUE)
+    const jobs = Object.entries({ good: '[2,3]', bad: '[2,"x"]' }).map(([id, data]) => ({
+      id,
+      data: Buffer.from(data),
+      keepResult: true,
+    }))
+    await call(node, 'configure', { settings: { maxDeliveries: 1 } })
+    await call(node, 'add', { queue, jobs })
+    const good = { queue, job: { by: { $case: 'id', value: 'good' } } }
+    const waits = async (): Promise<boolean> => {
+      assert.equal(parents.child.exitCode, null, parents.log)
+      return (await call(node, 'get', good)).job.waitsFor === 'approval'
+    }
+    await until(waits, 'the job waits for its approval', WAIT_MS, 50)
+    const invoice = JSON.parse((await call(node, 'get', good)).job.cells[0].value)
+    await call(node, 'signal', { ...good, name: 'approval', value: Buffer.from('"ann"') })
+    const { job } = await call(node, 'wait', { queue, id: 'good' })
+    assert.deepEqual(JSON.parse(job.result), { invoice, squares: [4, 9], approval: 'ann' })
+    const { job: bad } = await call(node, 'wait', { queue, id: 'bad' })
+    assert.equal(bad.state, JobState.JOB_STATE_DEAD)
+    assert.match(bad.error, /child 1 \(dead\): TypeError/)
   })
 })
 

@@ -110,7 +110,7 @@ export class Journal {
     if (answer === undefined) open.reject(new ProtocolError(`the answer for ${name} is empty`))
     else if (answer.$case === 'error') {
       const cause = new ReplyError(answer.value.text, false, answer.value.reason)
-      const text = `${JSON.stringify(name)}: ${cause.message}`
+      const text = `${cause.message} (in ${JSON.stringify(name)})`
       open.reject(permanent ? new UnrecoverableError(text, { cause }) : cause)
     } else if (answer.$case === 'park') {
       this.parkedFor.push(name)

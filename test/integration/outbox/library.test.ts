@@ -54,6 +54,33 @@ function setting(fields: Record<string, string>): Middleware {
   return { add: (job, next) => Object.assign(job.fields, fields) && next() }
 }
 
+test('a signal and a removal are rows, which stay behind an earlier add', LIMIT, async t => {
+  const slow: Middleware = { add: (_, next) => nextTurn().then(next) }
+  const [client, db] = await begin(t, { middleware: [slow] })
+  const [mail, wide] = [client.queue('mail'), client.queue('wide', { partitions: 4 })]
+  await Promise.all([
+    mail.addInTransaction(db, 1, { id: 'a' }),
+    mail.signalInTransaction(db, 'a', 'go'),
+  ])
+  await wide.signalInTransaction(db, 'b', 'é', { by: 'ann' }, { tenant: 't' })
+  await mail.removeInTransaction(db, { id: 'c', entryId: '1-0', tenant: 'u' })
+  for (const [call, message] of [
+    [() => mail.signalInTransaction(db, 'a', ''), /name of a signal/],
+    [() => mail.signalInTransaction(db, 'a', 'é'.repeat(129)), /256 bytes/],
+    [() => mail.signalInTransaction(db, 'a', 'go', 'x'.repeat(2 ** 20)), /limit is 1048576/],
+    [() => mail.removeInTransaction(db, undefined), /id must be a string/],
+    [() => mail.removeInTransaction(db, 'a\0'), /NUL/],
+    [() => mail.removeInTransaction('a', 'a'), /^removeInTransaction first takes/],
+  ])
+    await assert.rejects(call, { code: 'USAGE', message })
+  assert.deepEqual(await rows(db, 'queue, id, data::text, options'), [
+    ['mail', 'a', '1', null],
+    ['mail', 'a', 'true', { signal: 'go' }],
+    ['wide', 'b', '{"by":"ann"}', { signal: 'é', tenant: 't', partitions: 4 }],
+    ['mail', 'c', 'null', { remove: true, tenant: 'u' }],
+  ])
+})
+
 test('a row has every option, and only the transaction sees it', LIMIT, async t => {
   const [client, db] = await begin(t)
   const [withFields] = await begin(t, { middleware: [setting({ tenant: 'a\0' })] })
