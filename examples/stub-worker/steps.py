@@ -1,6 +1,6 @@
 """A step, a wait and children with only generated stubs: steps.py ADDRESS QUEUE CHILDREN_QUEUE
 
-It ends when its call breaks. worker.py shows how to open another, which must then repeat the requests without an answer.
+It ends when its call breaks. worker.py shows how to open another, which must repeat the unanswered requests.
 """
 
 import itertools

@@ -106,8 +106,8 @@ test(
       let code = null
       const queue = (await cluster.client({ deadlineMs: 500 })).queue('q')
       const worker = queue.work(async job => {
- code = await job.sleep('a', 1).catch(error => error.code)
-})
+        code = await job.sleep('a', 1).catch(error => error.code)
+      })
       await eventually(() => seen.frames.some(frame => frame.cells.length > 0))
       cluster.node(1).kill()
       await worker.close()
