@@ -80,7 +80,7 @@ export class Journal {
     this.#unsent = [...this.#open.values()]
   }
 
-  /** Runs one call of the handler. Its error is never unhandled, since a handler may stop before it awaits all calls. */
+  /** Runs one call of the handler. Its error is never unhandled, since a handler may not get to await it. */
   call<T>(name: string, run: (ask: Ask) => Promise<T>): Promise<T> {
     this.#calls += 1
     const request = { token: this.#token, call: this.#calls, name }

@@ -22,7 +22,7 @@ export type WaitForOptions = {
   readonly timeoutMs?: number
 }
 
-/** `accepted`: the job has this value. `duplicate`: it keeps another that came first. `late`: its wait has timed out. */
+/** `accepted`: the job has this value. `duplicate`: it keeps an earlier one. `late`: its wait has timed out. */
 export type SignalOutcome = 'accepted' | 'duplicate' | 'late'
 
 const WAIT_NAMES = new OptionNames<WaitForOptions>('waitFor', { timeoutMs: true })
