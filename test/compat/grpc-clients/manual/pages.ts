@@ -9,7 +9,7 @@ export const ROOT = join(import.meta.dirname, '../../../..')
 /** A reader meets the pages in this order. */
 export const TASK_PAGES: readonly string[] = [
   ...['first-worker', 'jobs', 'retries', 'schedules', 'order', 'rate-limits', 'tenants'],
-  ...['results', 'topics', 'chaining', 'partitions', 'outbox', 'testing'],
+  ...['results', 'topics', 'steps', 'chaining', 'partitions', 'outbox', 'testing'],
 ]
 
 const FENCES = ['js', 'python', 'go', 'java'] as const
