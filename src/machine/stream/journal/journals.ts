@@ -9,15 +9,21 @@
 import type { Reader } from '../../../base/bytes.ts'
 import { type IdSeries, idIn } from '../../../base/id-series.ts'
 import type { Ms } from '../../../base/types.ts'
+import { halfSipOfText } from '../../encoding/half-sip.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfRows, readRows } from '../../encoding/tagged-parts.ts'
 import type { JobLocation } from '../jobs/job-record.ts'
 import { ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 
-/** By their numbers in snapshots. The backlogs of a queue never have equal IDs, so they count as one stream. */
+/** By their numbers in snapshots. A backlog adds a hash of its tenant, since a restore may bring equal IDs together. */
 const STREAMS = ['queue', 'later', 'dead', 'backlog'] as const
-export type Place = { readonly stream: (typeof STREAMS)[number]; readonly entryId: StreamId }
+const BACKLOGS = STREAMS.indexOf('backlog')
+export type Place = {
+  readonly stream: (typeof STREAMS)[number]
+  readonly entryId: StreamId
+  readonly tenantHash?: number
+}
 
 const [NONCE, NEWEST, AWAITED, FORGIVEN, RECORDS, BITS] = [4, 5, 6, 7, 8, 9]
 const JOURNAL_WORDS = 10
@@ -58,7 +64,13 @@ export type JournalRow = {
 
 export function placeOf({ location, entryId }: JobLocation): Place {
   if (location === 'later' || location === 'dead') return { stream: location, entryId }
-  return { stream: location === 'queue' || location === 'done' ? 'queue' : 'backlog', entryId }
+  if (location === 'queue' || location === 'done') return inQueue(entryId)
+  return { stream: 'backlog', entryId, tenantHash: halfSipOfText(0, 0, location) >>> 1 }
+}
+
+/** The same for all places in one stream. */
+export function streamNumberOf({ stream, tenantHash = 0 }: Place): number {
+  return STREAMS.indexOf(stream) + tenantHash
 }
 
 export function inQueue(entryId: StreamId): Place {
@@ -87,9 +99,9 @@ export class Journals {
   }
 
   /** Puts the cursor on the row of the job at `place`. */
-  #seek({ stream, entryId }: Place): boolean {
-    const rows = this.#rows
-    if (this.#names.seekTimed(0, STREAMS.indexOf(stream), entryId))
+  #seek(place: Place): boolean {
+    const [rows, { stream, entryId }] = [this.#rows, place]
+    if (this.#names.seekTimed(0, streamNumberOf(place), entryId))
       return rows.seek(idAt(this.#names, TIMED_WORDS))
     return stream === 'queue' && rows.seek(entryId) && rows.word(BITS) < IS_MOVED
   }
@@ -144,8 +156,9 @@ export class Journals {
   whereIs({ name }: JournalRow): Place {
     const places = this.#places
     if (!places.seek(name)) return inQueue(name)
-    const stream = STREAMS[places.word(STREAM)] as Place['stream']
-    return { stream, entryId: idAt(places, ENTRY) }
+    const [number, entryId] = [places.word(STREAM), idAt(places, ENTRY)]
+    if (number >= BACKLOGS) return { stream: 'backlog', entryId, tenantHash: number - BACKLOGS }
+    return { stream: STREAMS[number] as Place['stream'], entryId }
   }
 
   /** All rows, which must not change meanwhile. */
@@ -202,9 +215,9 @@ export class Journals {
     if (rows.seek(name) && rows.word(BITS) < IS_MOVED)
       rows.setWord(BITS, rows.word(BITS) + IS_MOVED)
     places.place(name)
-    places.setWord(STREAM, STREAMS.indexOf(to.stream))
+    places.setWord(STREAM, streamNumberOf(to))
     setId(places, ENTRY, to.entryId)
-    this.#names.placeTimed(0, STREAMS.indexOf(to.stream), to.entryId)
+    this.#names.placeTimed(0, streamNumberOf(to), to.entryId)
     setId(this.#names, TIMED_WORDS, name)
   }
 
@@ -261,9 +274,8 @@ export class Journals {
     const places = this.#places
     if (this.size > 0 || !places.place(name)) return 'a journal has one place, which comes first'
     for (const [i, word] of words.entries()) places.setWord(ID_WORDS + i, word)
-    const stream = places.word(STREAM)
-    if (stream >= STREAMS.length || !this.#names.placeTimed(0, stream, idAt(places, ENTRY)))
-      return 'a job is in a known stream, and has one journal'
+    if (!this.#names.placeTimed(0, places.word(STREAM), idAt(places, ENTRY)))
+      return 'a job has one journal'
     setId(this.#names, TIMED_WORDS, name)
     return null
   }
