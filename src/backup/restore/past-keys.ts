@@ -27,10 +27,12 @@ import { DELETING, partitionCountOf, settingsIn } from '../../machine/stream/job
 import { keyAt } from '../../machine/stream/jobs/queue-keys.ts'
 import { decodeRecord, isUnfinishedRecord } from '../../machine/stream/jobs/record.ts'
 import { JobTable } from '../../machine/stream/jobs/table/job-table.ts'
-import { queueOfTable, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
+import { cellsKeyOf, queueOfTable, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
+import type { Journals } from '../../machine/stream/journal/journals.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { noticeBacklogs } from '../../machine/stream/tenants/joining.ts'
 import { type BacklogName, backlogNameOf } from '../../machine/stream/tenants/names.ts'
+import { carriedBy, hasJournals } from './past-journals.ts'
 import { hasEntries, isTable } from './past-tables.ts'
 
 /** The partitioned queue to which a key belongs. */
@@ -54,6 +56,8 @@ export type PastKey = {
   readonly absentStreams?: readonly string[]
   /** Only for the backlog of a tenant. `hasQueue`: the backup has its queue, with tenants. */
   readonly backlog?: (BacklogName & { readonly hasQueue: boolean }) | undefined
+  /** Only for a stream of delayed jobs or dead letters, or a backlog: the rows of its jobs' journals. */
+  readonly journals?: Journals | undefined
 }
 
 export type KeyFilter = {
@@ -129,7 +133,8 @@ export function queuePartOf(key: PastKey): QueuePart | null {
 function isOfQueue(stream: string, suffix: string, value: Value): boolean {
   if (suffix.startsWith('id:')) return holdsLocation(value)
   if (suffix.startsWith('job:')) return decodeRecord(stream, value) !== null
-  if (isTable(value)) return tableKeyOf(stream) === companionOf(stream, suffix)
+  if (isTable(value))
+    return [tableKeyOf(stream), cellsKeyOf(stream)].includes(companionOf(stream, suffix))
   if (backlogNameOf(companionOf(stream, suffix) ?? '')?.queue === stream)
     return value instanceof Stream
   return value instanceof Stream && /^(?:$|later$|dead$|dead:)/.test(suffix)
@@ -147,6 +152,7 @@ export function detached<T extends PastKey>(key: T): T {
 /**
  * In the order in which the keys were made, which is the same in each replay. The streams of partitions, and of queues
  * with a table, come last, since clients use one as soon as it exists, and need its ids and records then.
+ * A queue with journals follows its delayed jobs and dead letters, whose journals then have their places.
  * Backlogs follow them, since only their queues can tell which of their jobs are lost.
  */
 export function* pastKeys(
@@ -166,6 +172,7 @@ export function* pastKeys(
     const parents = patterns === null ? null : parentsIn(keyspace, scope, matches)
     const database = keyspace.number
     const streams: PastKey[] = []
+    const queues: PastKey[] = []
     const backlogs: PastKey[] = []
     for (const record of scope.recordsIn(keyspace)) {
       if (slots[record.slot] !== 1 || scope.skips(database, record.key)) continue
@@ -176,16 +183,19 @@ export function* pastKeys(
         (parent === null ? null : partitionedOf(keyspace, parent, null, matches))
       if (only !== undefined && (only.database !== database || only.queue !== queue?.name)) continue
       if (!(matches(record.key) || parent || queue?.isWhole)) continue
-      const key = { database, record, parent, queue }
+      const journals = carriedBy(keyspace, record)
+      const key = { database, record, parent, queue, ...(journals && { journals }) }
       const backlog = backlogOf(keyspace, record)
       if (record.value instanceof Stream && record.value.queue?.tenants)
         noticeBacklogs({ state: keyspace, key: record.key, stream: record.value })
       if (backlog !== undefined) backlogs.push({ ...key, backlog })
-      else if (comesLast(keyspace, key)) streams.push(key)
+      else if (hasJournals(record.value)) queues.push(key)
+      else if (journals !== undefined || comesLast(keyspace, key)) streams.push(key)
       else if (!isTable(record.value)) yield key
       else yield { ...key, absentStreams: absentStreamsOf(keyspace, record.key) }
     }
     yield* streams
+    yield* queues
     yield* backlogs
   }
 }

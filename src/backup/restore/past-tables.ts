@@ -1,4 +1,4 @@
-// Makes tables of ids from some records of a backup's tables, and finds what a live table lacks.
+// Makes tables of ids or of cells from some records of a backup's tables, and finds what a live table lacks.
 
 import type { Ms } from '../../base/types.ts'
 import { ReplyError } from '../../client/errors.ts'
@@ -38,7 +38,7 @@ export function hasEntries(value: Value): boolean {
 }
 
 /** The newest record of each id, in the order of the table, as far as it comes before `end`. */
-function* newestIn(table: Table, end: StreamId = MAX_ID): Generator<TableRecord> {
+export function* newestIn(table: Table, end: StreamId = MAX_ID): Generator<TableRecord> {
   const { jobIndex, runs } = table
   for (let from = table.firstId(); compareIds(from, table.topId()) <= 0; )
     for (const record of frontOf(table, from)) {
@@ -104,6 +104,7 @@ async function continues(
 /**
  * What a live table must be joined with. If it has outlived its queue, the sweep may have dropped the records of jobs
  * that had waited beyond their time. Those come back in a generation of their own, and count only if their jobs do.
+ * Cells have no time, so all that were swept come back.
  *
  * @returns null: it lacks nothing
  */

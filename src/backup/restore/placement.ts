@@ -1,18 +1,25 @@
 // Decides what becomes of each key in the target, which may have a key of that name.
 
-import { JOIN_LEVEL, PARTITIONS_LEVEL, TABLE_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
+import {
+  JOIN_LEVEL,
+  JOURNAL_LEVEL,
+  PARTITIONS_LEVEL,
+  TABLE_LEVEL,
+  TENANTS_LEVEL,
+} from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { counted, spellKey } from '../../base/readable.ts'
 import { slotOfKey } from '../../base/slot.ts'
 import type { Executor } from '../../client/executor.ts'
 import { ask, streamFacts } from '../../load/target.ts'
+import { ownerOf } from '../../machine/load/carried-journals.ts'
 import type { IfExists } from '../../machine/load/frames.ts'
 import {
   companionOf,
   deadLetterKeysOf,
   laterKeyOf,
 } from '../../machine/stream/delivery/companions.ts'
-import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
+import { cellsKeyOf, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { type JoinFacts, planJoin } from '../../machine/stream/join-plan.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, equalIds, MIN_ID } from '../../machine/stream/stream-id.ts'
@@ -21,6 +28,7 @@ import { backlogNameOf } from '../../machine/stream/tenants/names.ts'
 import type { LiveQueue } from './live-queues.ts'
 import { foreseeMerge, obstacleText, passedGroups } from './merge-check.ts'
 import { judgeBacklog, placeAll, type WithQueue } from './past-backlogs.ts'
+import { hasJournals, isCellTable } from './past-journals.ts'
 import { isList, type PastKey, type PastQueue, queuePartOf } from './past-keys.ts'
 import { isTable, lackedBy, type Table } from './past-tables.ts'
 import type { Conflict, Placed, Target } from './placed.ts'
@@ -28,7 +36,7 @@ import type { Conflict, Placed, Target } from './placed.ts'
 export const QUESTIONS_AT_ONCE = 256
 const NO_JOINS = `below cluster version ${JOIN_LEVEL}, a stream that exists gets no jobs back. --replace restores it, and drops its newer entries`
 const IS_DAMAGED =
-  'the live queue or its table of ids has entries that are damaged on every running replica. Repair or drop those first, or use --replace'
+  'the live queue or one of its tables has entries that are damaged on every running replica. Repair or drop those first, or use --replace'
 const NO_RENAME =
   "a partitioned queue cannot be renamed, since its keys follow from its name. Leave out --rename, or copy only its partitions with --keys 'NAME:*'"
 const NOT_REPLACED =
@@ -38,6 +46,7 @@ const IS_OLDER =
   'the live stream began before that of the backup, so the old entries cannot go in front. Let its jobs finish, delete it and restore again'
 const NO_TABLES = `a table of job ids needs cluster version ${TABLE_LEVEL}. Until you have upgraded the target and restored again, these ids can be added a second time, and their jobs are not found by them`
 const NO_TENANTS = `a queue with tenants needs cluster version ${TENANTS_LEVEL}. Upgrade the target, and restore again`
+const NO_JOURNALS = `jobs with steps, sleeps, signals or children need cluster version ${JOURNAL_LEVEL}. Upgrade the target, and restore again`
 const TABLE_IS_OLDER =
   'the live table of job ids began before that of the backup, so the old ids cannot go in front. Let the jobs of its queue finish, delete the queue and restore again'
 
@@ -85,8 +94,8 @@ function* allRestored(keys: Iterable<PastKey>, target: Target): Generator<Placed
 }
 
 function fated(key: PastKey, fate: Placed['fate'], name = key.record.key): Placed {
-  const { database, record, parent, queue, backlog } = key
-  return { database, record, parent, queue, backlog, name, fate }
+  const { database, record, parent, queue, backlog, journals } = key
+  return { database, record, parent, queue, backlog, journals, name, fate }
 }
 
 function omitted(key: PastKey, why: string, name = key.record.key): Placed {
@@ -103,6 +112,8 @@ function misfitOf(key: PastKey, { hasSlots, level }: Target): Placed | null {
   const takesTurns = record.value instanceof Stream && activeTenantsOf(record.value) !== null
   if (level < TENANTS_LEVEL && (takesTurns || backlog?.hasQueue === true))
     return omitted(key, NO_TENANTS, queue?.name ?? backlog?.queue)
+  const needsCells = hasJournals(record.value) || key.journals !== undefined || isCellTable(record)
+  if (level < JOURNAL_LEVEL && needsCells) return omitted(key, NO_JOURNALS, queue?.name)
   if (level < TABLE_LEVEL && isTable(key.record.value)) return omitted(key, NO_TABLES)
   if (!hasSlots || database === 0) return null
   const why = `it is in database ${database}, and a cluster with slots has only 0. Restore it into a cluster without slots`
@@ -166,12 +177,14 @@ export function hasOtherForm(live: LiveQueue, count: number): boolean {
   return live.count !== null && live.count !== count
 }
 
-/** The shard searches a live queue with tenants for newer jobs, and a block that no replica has would stop it. */
+/** The shard searches a live queue with tenants, and may read cells. A block that no replica has would stop it. */
 async function placeKey(key: WithQueue, target: Target, conflict: Conflict): Promise<Placed> {
   const one = await placeUnchecked(key, target, conflict)
   const { database, record, backlog } = key
   const hasTenants = record.value instanceof Stream && activeTenantsOf(record.value) !== null
-  const queue = backlog?.queue ?? (hasTenants ? record.key : null)
+  const own = hasTenants || hasJournals(record.value) ? record.key : null
+  const queue =
+    backlog?.queue ?? own ?? (key.journals ? ownerOf(record.value as Stream, key.journals) : null)
   const joins = target.level >= TENANTS_LEVEL && (one.fate === 'merged' || one.fate === 'restored')
   if (queue === null || !joins || key.placedQueue?.fate === 'replaced') return one
   const live = await streamFacts(await target.database(database), target, database, queue)
@@ -271,8 +284,8 @@ async function placeTable(
   const old = record.value as Table
   const value = await lackedBy(executor, Buffer.from(record.key, 'latin1'), live, old)
   if (value === null) return fated(key, 'kept')
-  // Its records would hide those of live jobs.
-  const isOlder = live.firstId.ms < Number(old.firstId().ms) - 1
+  // Its records would hide those of live jobs. No two journals have the same cells.
+  const isOlder = !isCellTable(record) && live.firstId.ms < Number(old.firstId().ms) - 1
   if (!isOwn && value === old && isOlder) return omitted(key, TABLE_IS_OLDER)
   return fated({ ...key, record: { ...record, value } }, 'merged')
 }
@@ -286,6 +299,7 @@ function renamed({ record: { key }, parent }: PastKey, pattern: string): string 
   const rename = (name: string): string => pattern.replaceAll('%k', () => name)
   const prefix = parent === null ? null : companionOf(parent, '')
   if (parent === null || prefix === null || !key.startsWith(prefix)) return rename(key)
-  if (key === tableKeyOf(parent)) return tableKeyOf(rename(parent)) ?? rename(key)
+  const keyOf = [tableKeyOf, cellsKeyOf].find(each => each(parent) === key)
+  if (keyOf !== undefined) return keyOf(rename(parent)) ?? rename(key)
   return companionOf(rename(parent), key.slice(prefix.length)) ?? rename(key)
 }

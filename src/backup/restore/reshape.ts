@@ -31,6 +31,7 @@ import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { decodeRecord, encodeRecord } from '../../machine/stream/jobs/record.ts'
 import { isFinished, type TableRecord } from '../../machine/stream/jobs/table/table-record.ts'
+import { backlogPlaceOf } from '../../machine/stream/journal/journals.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { compareIds, formatId, MIN_ID, type StreamId } from '../../machine/stream/stream-id.ts'
 import {
@@ -44,7 +45,9 @@ import {
 import { tenantAt } from '../../machine/stream/tenants/tenant-name.ts'
 import { contentFrom, Text } from '../../machine/string/text.ts'
 import { entriesOf, MergedStream } from './merged-stream.ts'
+import { MovedJournals } from './moved-journals.ts'
 import { dropSchedule } from './namesakes.ts'
+import { isCellTable, rowsIn } from './past-journals.ts'
 import { type PastKey, type QueueForm, type QueuePart, queuePartOf } from './past-keys.ts'
 import { hasEntries, isTable, NewTable, newestInAll, type Table } from './past-tables.ts'
 
@@ -81,7 +84,7 @@ class Reshaping {
   readonly #keys: readonly string[]
   /** The entries of jobs with an id, and the linked ones, by `nameOf`. */
   readonly #places = new Map<string, Place>()
-  /** The entries that a dead letter or a retry names. */
+  /** The entries that a dead letter, a retry or a journal names. */
   readonly #linked = new Set<string>()
   /** By a retry, the entry whose death has led to it. */
   readonly #retried = new Map<string, StreamId>()
@@ -115,15 +118,53 @@ class Reshaping {
     }
     for (const source of sources) if (source.suffix?.startsWith('job:')) this.#moveRecord(source)
     for (const source of sources) if (source.suffix?.startsWith('id:')) this.#moveId(source)
-    const tables = this.#moveTables(sources.filter(({ record }) => isTable(record.value)))
+    const tables = this.#moveTables(
+      sources.filter(({ record }) => isTable(record.value) && !isCellTable(record)),
+    )
     const backlogs = all.flatMap(source => this.#moveBacklog(source))
+    const cells = this.#moveJournals(sources)
     return [
       ...this.#settings(sources),
       ...this.#made.values(),
       ...tables,
-      ...made.flat(),
-      ...backlogs,
+      ...cells,
+      ...[...made.flat(), ...backlogs].map(key => this.#carrying(key)),
     ]
+  }
+
+  /** Gives the new streams of the queue their journals and letters. @returns their tables of cells */
+  #moveJournals(sources: readonly Source[]): PastKey[] {
+    const tables = sources.filter(({ record }) => isCellTable(record))
+    const moved = new MovedJournals(this.#queues, oldestMs(tables))
+    const byStream = Map.groupBy(sources, ({ stream }) => stream)
+    for (const { stream: from, record } of sources.filter(({ suffix }) => suffix === '')) {
+      const homes = new Map<number | undefined, number>()
+      for (const each of byStream.get(from) ?? []) {
+        const tenant = backlogNameOf(each.record.key)?.tenant
+        if (tenant !== undefined)
+          homes.set(backlogPlaceOf(tenant).tenantHash, this.#indexOf(tenant))
+      }
+      const table = tables.find(({ stream }) => stream === from)?.record.value as Table | undefined
+      moved.take(record.value as Stream, table, ({ stream, entryId, tenantHash }) => {
+        if (stream !== 'backlog') return this.#placeOf(from, { location: stream, entryId })
+        const index = homes.get(tenantHash)
+        return index === undefined ? undefined : { index, entryId }
+      })
+    }
+    return moved.tables.flatMap(({ stream }, index) =>
+      stream.length === 0 ? [] : this.#keyOf(index, '@cells', (tables[0] as Source).record, stream),
+    )
+  }
+
+  #carrying(key: PastKey): PastKey {
+    const { parent, record, backlog } = key
+    const all = parent === null ? null : this.#queues[this.#keys.indexOf(parent)]?.queue?.journals
+    if (parent === null || !all) return key
+    const stream = (['later', 'dead'] as const).find(
+      each => companionOf(parent, SUFFIXES[each] as string) === record.key,
+    )
+    const place = backlog ? backlogPlaceOf(backlog.tenant) : stream && { stream, entryId: MIN_ID }
+    return { ...key, journals: place && rowsIn(all, place, record.value as Stream) }
   }
 
   /** All jobs of a tenant go to one partition, so its backlog stays as it is. */
@@ -146,13 +187,19 @@ class Reshaping {
     }
   }
 
-  /** Finds the entries that dead letters and retries name by their IDs. */
+  /** Finds the entries that dead letters, retries and journals name by their IDs. */
   #findLinks(sources: readonly Source[]): void {
     for (const { stream: from, suffix, record } of sources) {
       const stream = record.value as Stream
       for (const { entryId, earlier } of stream.trail?.retries.after(MIN_ID) ?? []) {
         this.#retried.set(nameOf(from, '', entryId), earlier)
         this.#linked.add(nameOf(from, '', earlier))
+      }
+      const journals = stream.queue?.journals
+      for (const row of journals?.all() ?? []) {
+        const place = journals?.whereIs(row)
+        if (place && place.stream !== 'backlog')
+          this.#linked.add(nameOf(from, SUFFIXES[place.stream] as string, place.entryId))
       }
       if (!suffix?.startsWith('dead')) continue
       for (const [, letter] of entriesOf([stream])) {
@@ -257,10 +304,7 @@ class Reshaping {
   /** The new tables are as old as the oldest one, so they go in front of the live ones, and only once. */
   #moveTables(sources: readonly Source[]): PastKey[] {
     const tables = sources.map(({ record }) => record.value as Table)
-    const ms = tables.reduce(
-      (least, table) => Math.min(least, Number(table.firstId().ms)),
-      Infinity,
-    )
+    const ms = oldestMs(sources)
     const targets = this.#keys.map(() => new NewTable(ms))
     // Another partition may have had a finished job with the same id, so the unfinished ones come last.
     for (const wantsFinished of [true, false])
@@ -326,6 +370,13 @@ class Reshaping {
     const made = this.#keyOf(0, '', source.record, textOf(text))
     return [{ ...made, record: { ...made.record, key } }]
   }
+}
+
+function oldestMs(tables: readonly Source[]): number {
+  return tables.reduce(
+    (least, { record }) => Math.min(least, Number((record.value as Table).firstId().ms)),
+    Infinity,
+  )
 }
 
 /** The tenant that the name of a record tells; '': none. */

@@ -26,6 +26,7 @@ import {
 } from './forecast.ts'
 import { withoutNamesakes } from './namesakes.ts'
 import type { PastCluster } from './past-cluster.ts'
+import { withJournals } from './past-journals.ts'
 import {
   detached,
   idOfForm,
@@ -323,7 +324,9 @@ export class Sender {
   /** Yields the bytes of each part, after which the load may be full. */
   *#add(key: Placed, ifExists: IfExists, mark: Mark | undefined): Generator<number> {
     const load = this.#load
-    const { value, expiry } = key.record
+    const { expiry } = key.record
+    // The copy of a queue brings all journals itself.
+    const value = withJournals(key.record.value, key.fate === 'renamed' ? undefined : key.journals)
     const name = Buffer.from(key.name, 'latin1')
     if (this.#terms.isRebuilt(value)) {
       for (const words of commandsOf(name, value, expiry)) {

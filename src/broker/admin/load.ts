@@ -18,7 +18,7 @@ import {
 } from '../../machine/replies/refusals.ts'
 import { array, fail, integer, NULL, type Reply } from '../../machine/replies/reply.ts'
 import { notUpgraded } from '../../machine/stream/commands/delivery-options.ts'
-import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
+import { cellsKeyOf, tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import { joinFactsOf } from '../../machine/stream/join-plan.ts'
 import { formatId } from '../../machine/stream/stream-id.ts'
 import type { ReplicaRefusal } from '../../replica/ports.ts'
@@ -194,7 +194,8 @@ function streamOf({ keyspace }: MachinePort, database: number, key: string): Rep
   const stream = state?.inspect(key)
   if (stream?.type !== 'stream') return NULL
   const facts = joinFactsOf(stream)
-  const isDamaged = [stream, state?.inspect(tableKeyOf(key) ?? key)].some(
+  const tables = [tableKeyOf(key), cellsKeyOf(key)].map(table => state?.inspect(table ?? key))
+  const isDamaged = [stream, ...tables].some(
     each => each?.type === 'stream' && [...each.runs.stored()].some(({ extent }) => extent.isLost),
   )
   const { maxLength, maxAge, maxBytes, policy } = facts.retention

@@ -7,6 +7,8 @@ import type { Value } from '../keys/value.ts'
 import { type DeliveryStep, stepOn } from '../stream/delivery/step.ts'
 import { Join } from '../stream/join.ts'
 import { isBlank, type JoinPlan } from '../stream/join-plan.ts'
+import { joinJournals } from '../stream/journal/joining.ts'
+import type { NewIdOf } from '../stream/lineage.ts'
 import { Stream } from '../stream/stream.ts'
 import { compareIds, earlierId, laterId, MIN_ID, type StreamId } from '../stream/stream-id.ts'
 import type { Gap } from '../stream/tenants/backlog-ledger.ts'
@@ -14,6 +16,7 @@ import { awaitsLoad } from '../stream/tenants/backlogs.ts'
 import { tenantsOf } from '../stream/tenants/configuring.ts'
 import { backlogsOf, expectBacklogs, gapsFor, jobsIn } from '../stream/tenants/joining.ts'
 import { backlogIdOf, backlogNameOf } from '../stream/tenants/names.ts'
+import type { CarriedJournals } from './carried-journals.ts'
 import type { OpenKey } from './open-key.ts'
 import { putInFront, startedTo, takeBack } from './taking-back.ts'
 
@@ -42,6 +45,7 @@ export function loadBacklog(
   { key, ifExists, expiry }: OpenKey['head'],
   old: Value,
   at: ApplyContext,
+  carried: CarriedJournals | null,
 ): boolean | null {
   const name = old instanceof Stream ? backlogNameOf(key) : null
   if (name === null || !(old instanceof Stream)) return null
@@ -68,7 +72,12 @@ export function loadBacklog(
     const jobs = joins ? jobsIn(old, gap) : old
     // If this load has brought the queue, the newer jobs have made way already.
     if (joins && (gap.isTrim || !isAwaited)) makeWayFor(step, tenant, jobs.lastId)
-    if (!putInFront(step, tenant, jobs, expiry)) continue
+    const [first, last] = [jobs.firstId(), jobs.topId()]
+    const newIdOf = putInFront(step, tenant, jobs, expiry)
+    if (newIdOf === null) continue
+    carried?.hand(id =>
+      compareIds(first, id) <= 0 && compareIds(id, last) <= 0 ? newIdOf(id) : null,
+    )
     ledger.close(tenant, gap)
     hasGot = true
   }
@@ -93,12 +102,13 @@ function makeWayFor(queue: DeliveryStep, tenant: string, last: StreamId): void {
 }
 
 /** Joins any stream. In a queue that was made anew, the live jobs then wait behind the backlogs of the old one. */
-export function joinQueue(live: DeliveryStep, old: Stream, plan: JoinPlan): void {
+export function joinQueue(live: DeliveryStep, old: Stream, plan: JoinPlan): NewIdOf {
   const { stream } = live
   const former = plan.isAnew ? old.queue?.tenants : null
   const [after, { lastId }] = [former ? laterId(plan.edge, startedTo(stream)) : MIN_ID, stream]
-  new Join(live, old, plan).run()
-  if (!former) return
+  const newIdOf = new Join(live, old, plan).run()
+  joinJournals(live, old, newIdOf, plan.isAnew)
+  if (!former) return newIdOf
   const { ledger } = tenantsOf(stream)
   const lostTo = new Map<string, StreamId>()
   for (const [tenant, { movedTo }] of former.ledger.accounts)
@@ -107,4 +117,5 @@ export function joinQueue(live: DeliveryStep, old: Stream, plan: JoinPlan): void
         lostTo.set(tenant, earlierId(last, former.lastBacklogId))
   // The join may have appended old entries.
   takeBack(live, { after, lostTo, includes: ({ id }) => compareIds(id, lastId) <= 0 })
+  return newIdOf
 }

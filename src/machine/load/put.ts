@@ -37,9 +37,11 @@ import { JobTable } from '../stream/jobs/table/job-table.ts'
 import { joinTable } from '../stream/jobs/table/joining.ts'
 import { groupsFit } from '../stream/join.ts'
 import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
+import { placeJournals } from '../stream/journal/joining.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
 import { joinQueue, loadBacklog, placeQueue } from './backlogs.ts'
+import { CarriedJournals } from './carried-journals.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
 import { OpenKey } from './open-key.ts'
 import { loadQueueKey } from './queue-names.ts'
@@ -170,10 +172,12 @@ export class Put {
     if (value instanceof Stream) finishLoaded(value, now)
     const given = open.head.expiry
     const expiry = level < SHARED_QUEUES_LEVEL ? given : expiryInLoad({ key, value }, given, now)
+    const carried = CarriedJournals.takeFrom(keyspace, open.head, value, this.#at)
+    const replaced = ifExists === 'replace' ? keyspace.peek(key) : null
     const guardsNames = level >= LIVE_RESTORE_LEVEL && (ifExists === 'join' || ifExists === 'merge')
     const isTaken =
       (guardsNames ? loadQueueKey(keyspace, key, value, level) : null) ??
-      (level < TENANTS_LEVEL ? null : loadBacklog(keyspace, open.head, value, this.#at))
+      (level < TENANTS_LEVEL ? null : loadBacklog(keyspace, open.head, value, this.#at, carried))
     if (isTaken !== null) {
       state[isTaken ? 'loaded' : 'kept'] += 1
       return null
@@ -182,11 +186,15 @@ export class Put {
     if (!exists && state.phase === 'copying')
       keyspace.adopt(key, value, keyspace.nextNumber, expiry, keyspace.shared.index)
     else if (!exists || ifExists === 'replace') keyspace.place(key, value, expiry)
-    else if (!this.#combine(keyspace, open, value)) {
+    else if (!this.#combine(keyspace, open, value, carried)) {
       state.kept += 1
       return ifExists === 'fail' ? 'it exists already' : null
     }
-    if (!exists || ifExists === 'replace') placeQueue(keyspace, key, value, ifExists === 'replace')
+    if (value instanceof Stream && (!exists || ifExists === 'replace')) {
+      placeQueue(keyspace, key, value, ifExists === 'replace')
+      placeJournals(stepOn(keyspace, key, value, this.#at), replaced)
+      carried?.hand(id => id)
+    }
     keyspace.notify(EVENT.GENERIC, 'restore', key)
     state.loaded += 1
     return null
@@ -204,7 +212,12 @@ export class Put {
   }
 
   /** @returns whether the key, which exists, has got `old` or a part of it */
-  #combine(keyspace: Keyspace, { head: { key, expiry, ifExists } }: OpenKey, old: Value): boolean {
+  #combine(
+    keyspace: Keyspace,
+    { head: { key, expiry, ifExists } }: OpenKey,
+    old: Value,
+    carried: CarriedJournals | null,
+  ): boolean {
     const at = this.#at
     const hasJoins = at.level >= JOIN_LEVEL
     const takesBlank = hasJoins && ifExists !== 'keep' && isBlank(keyspace.peek(key))
@@ -227,7 +240,8 @@ export class Put {
     if (plan === null)
       return ifExists === 'merge' && mergeRefusal(live, old, at.now) === null && merge(step, old)
     if ('why' in plan) return false
-    joinQueue(step, old, plan)
+    const newIdOf = joinQueue(step, old, plan)
+    carried?.hand(newIdOf)
     if (takesBlank && keyspace.expiry(key) === 0) keyspace.setExpiry(key, expiry)
     return true
   }

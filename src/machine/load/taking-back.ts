@@ -20,7 +20,7 @@ import { locationText } from '../stream/jobs/location-text.ts'
 import { moveJob } from '../stream/jobs/transitions.ts'
 import { Join } from '../stream/join.ts'
 import { finishedTo, joinFactsOf, planBacklogJoin } from '../stream/join-plan.ts'
-import { isSkipped, NO_LINEAGE } from '../stream/lineage.ts'
+import { isSkipped, type NewIdOf, NO_LINEAGE } from '../stream/lineage.ts'
 import { Stream, type StreamEntry } from '../stream/stream.ts'
 import {
   compareIds,
@@ -76,25 +76,31 @@ export function takeBack(queue: DeliveryStep, newer: Newer): void {
 /**
  * Puts `jobs` in front of those in the backlog of `tenant`. The queue must have noticed that backlog.
  *
- * @returns false: they do not fit there
+ * @returns null: they do not fit there
  */
-export function putInFront(queue: DeliveryStep, tenant: string, jobs: Stream, expiry = 0): boolean {
+export function putInFront(
+  queue: DeliveryStep,
+  tenant: string,
+  jobs: Stream,
+  expiry = 0,
+): NewIdOf | null {
   const { state, at } = queue
   const key = backlogKeyOf(queue.key, tenant) as string
   const live = state.stream(key)
+  let newIdOf: NewIdOf = id => id
   if (live === null) state.place(key, jobs, expiry)
   else {
-    if (!(live instanceof Stream)) return false
+    if (!(live instanceof Stream)) return null
     const plan = planBacklogJoin(joinFactsOf(live), jobs)
-    if ('why' in plan) return false
-    new Join(stepOn(state, key, live, at), jobs, plan).run()
+    if ('why' in plan) return null
+    newIdOf = new Join(stepOn(state, key, live, at), jobs, plan).run()
   }
   const [backlog, tenants] = [live ?? jobs, tenantsOf(queue.stream)]
   tenants.ledger.noteFront(tenant, backlog)
   tenants.lastBacklogId = laterId(tenants.lastBacklogId, backlog.lastId)
   state.noteChange(queue.key)
   state.alarms.advance(key, at.now)
-  return true
+  return newIdOf
 }
 
 /** The jobs that may move, by their tenants. */
@@ -164,7 +170,7 @@ function moveBack(
   front.lineage = { ...NO_LINEAGE, origin: front.firstId(), isTimed: true }
   const { ledger, lastBacklogId } = tenantsOf(stream)
   ledger.notice(tenant, live, lastBacklogId)
-  if (!putInFront(queue, tenant, front)) return
+  if (putInFront(queue, tenant, front) === null) return
   for (const [{ id }, entry, entryId] of moves) {
     moveJob(queue, { kind: 'return', tenant, entry, from: id, entryId })
     remove(queue, id)

@@ -20,7 +20,7 @@ import { type QueueState, queueStateOf, WORKER_SETTINGS } from './jobs/queue-sta
 import { takeRetries } from './jobs/replay.ts'
 import { Trail } from './jobs/trail.ts'
 import { type JoinFacts, type JoinPlan, joinFactsOf, obstacleToWork } from './join-plan.ts'
-import { clipped, type IdRange, isSkipped, skipsWithin } from './lineage.ts'
+import { clipped, type IdRange, isSkipped, type NewIdOf, skipsWithin } from './lineage.ts'
 import type { Stream } from './stream.ts'
 import {
   compareIds,
@@ -61,19 +61,27 @@ export class Join {
     this.#plan = plan
   }
 
-  run(): void {
+  run(): NewIdOf {
     const { state, key, stream } = this.#step
+    const { isAnew, edge } = this.#plan
     this.#joinEntries()
     this.#joinEnds()
     this.#joinRedrives()
-    if (this.#plan.isAnew) this.#joinSettings()
-    this.#joinRetries()
+    if (isAnew) this.#joinSettings()
+    const moved = new Map(this.#renumbered.map(each => [formatId(each.oldId), each.last]))
+    const idsUpTo =
+      (last: StreamId): NewIdOf =>
+      id =>
+        compareIds(id, last) <= 0 ? id : (moved.get(formatId(id)) ?? null)
+    // A stream that was made anew may have given an old ID above the edge to another job.
+    takeRetries(stream, this.#old, idsUpTo(isAnew ? edge : stream.lastId))
     this.#joinGroups()
     this.#noteReusedIds()
     sweepAgain(stream)
     state.table.longStreams.note(key, stream)
     if (stream.needsAlarm) state.alarms.advance(key, 0)
     state.touch(key)
+    return idsUpTo(edge)
   }
 
   #joinEntries(): void {
@@ -145,16 +153,6 @@ export class Join {
     if (old.queue !== null) this.#joinQueue(old.queue)
     joinTenants(this.#step, old)
     live.trail ??= old.trail
-  }
-
-  /** A stream that was made anew may have given an old ID above the edge to another job. */
-  #joinRetries(): void {
-    const { isAnew, edge } = this.#plan
-    const last = isAnew ? edge : this.#live.lastId
-    const moved = new Map(this.#renumbered.map(each => [formatId(each.oldId), each.last]))
-    takeRetries(this.#live, this.#old, id =>
-      compareIds(id, last) <= 0 ? id : (moved.get(formatId(id)) ?? null),
-    )
   }
 
   /** What was configured returns in place of the defaults of the worker that has made the queue again. */

@@ -11,6 +11,9 @@ import { compareIds, earlierId, type Half, laterId, MIN_ID, type StreamId } from
 /** The IDs above `after` and up to `last`. */
 export type IdRange = { readonly after: StreamId; readonly last: StreamId }
 
+/** The ID that an old entry has after a load; null: it has not come back. */
+export type NewIdOf = (id: StreamId) => StreamId | null
+
 /** It never changes, so cuts and copies share it. */
 export type Lineage = {
   /** The first ID ever added; 0-0: unknown. A stream that was deleted and made again has a later one. */

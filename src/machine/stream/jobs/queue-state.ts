@@ -8,6 +8,7 @@
 //   tenants  := 5, a part of tenants/queue-tenants.ts                (from TENANTS_LEVEL on)
 //   journals := 6, a part of journal/journals.ts                     (from JOURNAL_LEVEL on)
 //   letters  := 7, a part of journal/unsent-letters.ts               (from JOURNAL_LEVEL on)
+//   load     := 8, its number, unless that is 0                      (from JOURNAL_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import {
@@ -66,6 +67,7 @@ const DONE = 4
 const TENANTS = 5
 const JOURNALS = 6
 const LETTERS = 7
+const LOAD = 8
 const GROUP_BYTES = 128
 
 /** What the workers of one group have given. */
@@ -90,6 +92,8 @@ export class QueueState {
   /** Null: no job has had a journal. */
   journals: Journals | null = null
   letters: UnsentLetters | null = null
+  /** The shared load that has last brought journals or letters; 0: none has. */
+  load = 0
   #pinned = 0
   /** When the running jobs of `workers` have started. */
   renewals = new Renewals()
@@ -187,6 +191,7 @@ export class QueueState {
     copy.tenants = this.tenants?.copy() ?? null
     copy.journals = this.journals?.copy() ?? null
     copy.letters = this.letters?.copy() ?? null
+    copy.load = this.load
     copy.removed = this.removed.copy()
     copy.#pinned = this.#pinned
     copy.renewals = this.renewals.copy()
@@ -208,6 +213,7 @@ export class QueueState {
     const tenants = level < TENANTS_LEVEL ? undefined : this.tenants?.cut()
     const journals = level >= JOURNAL_LEVEL && this.journals?.size ? this.journals.cut() : undefined
     const letters = level < JOURNAL_LEVEL ? undefined : this.letters?.cut()
+    const load = level < JOURNAL_LEVEL ? 0 : this.load
     const { writer } = yield
     writer.u8(HEAD)
     for (const value of head) writer.varint(value)
@@ -223,6 +229,10 @@ export class QueueState {
     if (tenants !== undefined) yield* partsOfCut(TENANTS, tenants)
     if (journals !== undefined) yield* partsOfCut(JOURNALS, journals)
     if (letters !== undefined) yield* partsOfCut(LETTERS, letters)
+    if (load === 0) return
+    const last = yield
+    last.writer.u8(LOAD)
+    last.writer.varint(load)
   }
 
   /**
@@ -248,6 +258,10 @@ export class QueueState {
     if (knowsTenants && before !== null && tag === LETTERS) {
       before.letters ??= new UnsentLetters()
       return before.letters.read(reader) ?? before
+    }
+    if (knowsTenants && before !== null && tag === LOAD) {
+      before.load = reader.count()
+      return before
     }
     if (isShared && before !== null && tag === GROUPS) return before.#readGroups(reader) ?? before
     if (isShared && before !== null && tag === REMOVED)

@@ -16,6 +16,10 @@ export const noCellTable = fail(
   'WRONGTYPE the key of the table of cells, which ends with :@cells or :@cells2, is too long or holds something else',
 )
 
+export const cellsAreComing = fail(
+  'TRYAGAIN a restore has brought the job, but not yet its steps and signals',
+)
+
 export function valueFault(bytes: number): ErrorReply | null {
   return bytes <= VALUE_BYTES_MAX
     ? null

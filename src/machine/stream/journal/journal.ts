@@ -12,12 +12,13 @@ import type { DeliveryStep } from '../delivery/step.ts'
 import { parseId } from '../id-text.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
 import { foreseeRecord } from '../jobs/table/forecasts.ts'
+import type { Generation } from '../jobs/table/generation.ts'
 import type { JobTable } from '../jobs/table/job-table.ts'
 import type { TableRecord } from '../jobs/table/table-record.ts'
 import { formatId } from '../stream-id.ts'
 import { type Cell, decodeCell, encodeCell } from './cell.ts'
 import { cellTableOf, mayHaveCells, newRecord, noteOrphans, openCellTable } from './cell-table.ts'
-import { noCellTable, tooManyCells } from './errors.ts'
+import { cellsAreComing, noCellTable, tooManyCells } from './errors.ts'
 import { CELLS_MAX, type CellKind, CHILD_STATES, type ChildOutcome } from './format.ts'
 import { type JournalRow, Journals, type Place } from './journals.ts'
 
@@ -28,6 +29,13 @@ export const hashLimits = { hashes: 0xffff_ffff }
 export function journalsOf(state: Keyspace, queue: string): Journals | null {
   const value = state.inspect(queue)
   return value?.type === 'stream' ? (value.queue?.journals ?? null) : null
+}
+
+/** Whether a load that has brought journals or letters of `queue` may still bring their cells, parents or children. */
+export function isBeingRestored(state: Keyspace, queue: string): boolean {
+  const { load } = state.shared
+  const value = load === 0 ? null : state.inspect(queue)
+  return value?.type === 'stream' && value.queue?.load === load
 }
 
 export class Journal {
@@ -66,6 +74,8 @@ export class Journal {
   /** Why a job of `queue` with this journal cannot get another cell, or null. */
   static refusalOf(state: Keyspace, queue: string, journal: Journal | null): ErrorReply | null {
     if (!journal?.table && !mayHaveCells(state, queue)) return noCellTable
+    if (journal !== null && isBeingRestored(state, queue) && !journal.hasCells)
+      return cellsAreComing
     return (journal?.row.cellCount ?? 0) >= CELLS_MAX ? tooManyCells : null
   }
 
@@ -83,6 +93,17 @@ export class Journal {
 
   get place(): Place {
     return this.#journals.whereIs(this.row)
+  }
+
+  /** Whether the table has its newest cell. This reads no record. */
+  get hasCells(): boolean {
+    return this.generationsWith(this.row.newest).length > 0
+  }
+
+  /** The generations of the table that may have a record of the cell `hash`. */
+  generationsWith(hash: number): Generation[] {
+    const id = `${this.text}:${hash}`
+    return this.#table?.index.generations.filter(each => each.candidatesOf(id).length > 0) ?? []
   }
 
   /** 0 stands for no cell. */

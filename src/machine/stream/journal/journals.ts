@@ -14,7 +14,8 @@ import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfRows, readRows } from '../../encoding/tagged-parts.ts'
 import type { JobLocation } from '../jobs/job-record.ts'
 import { ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
-import { compareIds, type StreamId } from '../stream-id.ts'
+import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
+import { backlogLocationOf } from '../tenants/tenant-name.ts'
 
 /** By their numbers in snapshots. A backlog adds a hash of its tenant, since a restore may bring equal IDs together. */
 const STREAMS = ['queue', 'later', 'dead', 'backlog'] as const
@@ -66,6 +67,11 @@ export function placeOf({ location, entryId }: JobLocation): Place {
   if (location === 'later' || location === 'dead') return { stream: location, entryId }
   if (location === 'queue' || location === 'done') return inQueue(entryId)
   return { stream: 'backlog', entryId, tenantHash: halfSipOfText(0, 0, location) >>> 1 }
+}
+
+/** A place in the backlog of `tenant`. */
+export function backlogPlaceOf(tenant: string): Place {
+  return placeOf({ location: backlogLocationOf(tenant), entryId: MIN_ID })
 }
 
 /** The same for all places in one stream. */
@@ -168,6 +174,13 @@ export class Journals {
       this.#rows.seek(rows.id())
       yield this.#here()
     }
+  }
+
+  /** The rows whose jobs have moved into the stream of `place`. They must not change meanwhile. */
+  *movedTo(place: Place): Generator<JournalRow> {
+    const [names, number] = [this.#names, streamNumberOf(place)]
+    for (names.seekTimed(0, number, MIN_ID); names.valid && names.word(1) === number; names.next())
+      if (this.#rows.seek(idAt(names, TIMED_WORDS))) yield this.#here()
   }
 
   /** The job at `place` must have no journal. */

@@ -26,6 +26,8 @@ export class CellNeeds {
 
   isNeeded({ id, entryId, deliveries: nonce }: TableRecord): boolean {
     const [state, queue] = [this.#state, this.#queue]
+    // A restore counts on the records that it has found here, and their rows or jobs may come much later.
+    if (state.shared.load !== 0) return true
     if (id.startsWith('@')) {
       const value = state.inspect(queue)
       return value?.type === 'stream' && value.queue?.letters?.has(entryId) === true

@@ -10,7 +10,7 @@ import type { StreamId } from '../stream-id.ts'
 import type { Cell } from './cell.ts'
 import { awaitsRecall, isFinal } from './children.ts'
 import { MARK } from './format.ts'
-import { Journal } from './journal.ts'
+import { isBeingRestored, Journal } from './journal.ts'
 import { inQueue } from './journals.ts'
 
 /** These times decide the state, so they change only with a level. */
@@ -18,6 +18,8 @@ const POSTPONE_MS: Ms = 2_000
 /** A parent looks for lost children when its wait has doubled, within these bounds. */
 const LOOK_MS_MIN: Ms = 300_000
 const LOOK_MS_MAX: Ms = 3_600_000
+/** It cannot look during a restore of its queue, and asks this often whether that is over. */
+const RESTORE_MS: Ms = 30_000
 /** A job's record may be a string, which must not stay for ever if a trim removes the job. */
 const PARKED_MS_MAX: Ms = 30 * 86_400_000
 
@@ -30,6 +32,7 @@ function wakesAt(step: DeliveryStep, journal: Journal, cell: Cell | null): Ms {
   const deadline = dueAt === 0 ? now + PARKED_MS_MAX : Math.min(dueAt, now + PARKED_MS_MAX)
   if (children === null) return deadline
   if (endedAt > 0 || !children.marks.includes(MARK.open)) return now
+  if (isBeingRestored(step.state, step.key)) return Math.min(deadline, now + RESTORE_MS)
   const lookMs = Math.min(Math.max(now - startedAt, LOOK_MS_MIN), LOOK_MS_MAX)
   return Math.min(deadline, now + (children.isSealed ? lookMs : POSTPONE_MS))
 }
@@ -61,9 +64,14 @@ export function park(
 }
 
 /** Lets the job of `journal` run again if it is parked for `cell`. */
-export function wake({ state, key, stream, at }: DeliveryStep, journal: Journal, cell: Cell): void {
+export function wake(step: DeliveryStep, journal: Journal, cell: Cell): void {
+  const { awaited, awaitsMany } = journal.row
+  if (awaited !== 0 && (awaited === cell.hash || awaitsMany)) rouse(step, journal)
+}
+
+/** Lets the parked job of `journal` run again, whatever it waits for. */
+export function rouse({ state, key, stream, at }: DeliveryStep, journal: Journal): void {
   const { row, place } = journal
-  if (row.awaited === 0 || (row.awaited !== cell.hash && !row.awaitsMany)) return
   row.awaited = 0
   row.awaitsMany = false
   journal.save()

@@ -50,6 +50,17 @@ export class UnsentLetters {
     return key
   }
 
+  /** Adds a letter of a backup, whose record has this key. @returns false: the key is taken */
+  adopt(key: StreamId): boolean {
+    if (typeof key.seq === 'number') this.#serial = Math.max(this.#serial, key.seq)
+    return this.#rows.place(key)
+  }
+
+  *all(): Generator<StreamId> {
+    const rows = this.#rows.copy()
+    for (rows.first(); rows.valid; rows.next()) yield rows.id()
+  }
+
   has(key: StreamId): boolean {
     return this.#rows.seek(key)
   }

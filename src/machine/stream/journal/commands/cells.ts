@@ -32,7 +32,7 @@ import { cellTableOf, RECORD_BYTES, storedCellsOf, takesRoom } from '../cell-tab
 import { awaitsRecall, isFinal, review, settle as settleChildren } from '../children.ts'
 import { isReplayed, otherKind, valueFault } from '../errors.ts'
 import { BATCH_MAX, CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from '../format.ts'
-import { Journal, journalsOf } from '../journal.ts'
+import { isBeingRestored, Journal, journalsOf } from '../journal.ts'
 import { inQueue, JOURNAL_BYTES } from '../journals.ts'
 import { park } from '../parking.ts'
 import { cellReply, stateReply } from './cell-reply.ts'
@@ -200,7 +200,9 @@ function openCell(step: DeliveryStep, job: Opened): Reply {
     const isHeld = awaitsRecall(step, found)
     if (found.children ? review(step, known, found, dueAt) : fallDue(found, job, at.now))
       known.put(found, at)
-    return cellReply(known, found, entry, isHeld)
+    // Children that a restore has yet to bring would count as lost, or be added twice.
+    const mustWait = found.endedAt === 0 && isBeingRestored(state, key)
+    return cellReply(known, found, entry, isHeld || mustWait)
   }
   const refusal = Journal.refusalOf(state, key, known)
   if (refusal !== null) return refusal

@@ -11,6 +11,7 @@
 
 import type { Argv } from '../../../../base/argv.ts'
 import { JOURNAL_LEVEL } from '../../../../base/level.ts'
+import { partitionOfKey } from '../../../../base/partitions.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
 import { command } from '../../../commands/command-info.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
@@ -110,10 +111,16 @@ function retry(
   return null
 }
 
+function queueNameOf(key: string): string {
+  return partitionOfKey(key)?.queue ?? key
+}
+
 function remove(queue: JobQueue, id: string, { parent }: Args, at: ApplyContext): void {
   const fields = queue.find(id)?.fields
   const link = fields && linkOf(fields)
-  if (!link || link.key !== parent?.key || link.journal !== parent.journal) return
+  if (!link || link.journal !== parent?.journal) return
+  // A restore may have moved the parent into another partition.
+  if (queueNameOf(link.key) !== queueNameOf(parent.key)) return
   if (link.round <= parent.round) removeJob(queue, id, at)
 }
 

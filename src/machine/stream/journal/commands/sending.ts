@@ -17,6 +17,7 @@ import { foreseeRecord } from '../../jobs/table/forecasts.ts'
 import type { StreamId } from '../../stream-id.ts'
 import { cellTableOf, noteOrphans, storedCellsOf } from '../cell-table.ts'
 import { BATCH_MAX } from '../format.ts'
+import { isBeingRestored } from '../journal.ts'
 import { letterIdOf } from '../letters.ts'
 import type { Route } from '../unsent-letters.ts'
 import {
@@ -42,6 +43,8 @@ function parseAsked(argv: Argv): Asked | ErrorReply {
 
 /** A letter whose record is lost has no words. */
 function readLetters(state: Keyspace, { key, route }: Asked, at: ApplyContext): Reply {
+  // A letter that came before its record or its addressee would be dropped.
+  if (isBeingRestored(state, key)) return array([])
   const queue = state.peek(key)
   const unsent = queue?.type === 'stream' ? queue.queue?.letters : null
   const [table, stored] = [cellTableOf(state, key), storedCellsOf(state, key)]
