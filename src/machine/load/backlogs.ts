@@ -107,7 +107,7 @@ export function joinQueue(live: DeliveryStep, old: Stream, plan: JoinPlan): NewI
   const former = plan.isAnew ? old.queue?.tenants : null
   const [after, { lastId }] = [former ? laterId(plan.edge, startedTo(stream)) : MIN_ID, stream]
   const newIdOf = new Join(live, old, plan).run()
-  joinJournals(live, old, newIdOf, plan.isAnew)
+  joinJournals(live, old, newIdOf, plan.isAnew ? plan.edge : null)
   if (!former) return newIdOf
   const { ledger } = tenantsOf(stream)
   const lostTo = new Map<string, StreamId>()

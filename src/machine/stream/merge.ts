@@ -107,7 +107,7 @@ export function merge(step: DeliveryStep, old: Stream): boolean {
   // A stream that was made anew may have given an old ID above the edge to another job.
   const last = equalIds(stream.lineage.origin, old.lineage.origin) ? stream.lastId : edge
   takeRetries(stream, old, id => (compareIds(id, last) <= 0 ? id : null))
-  joinJournals(step, old, id => (compareIds(id, edge) <= 0 ? id : null), false)
+  joinJournals(step, old, id => (compareIds(id, edge) <= 0 ? id : null), null)
   state.touch(key)
   groupsChanged(step)
   return true

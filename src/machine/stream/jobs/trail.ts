@@ -121,6 +121,12 @@ export class Trail {
     return found
   }
 
+  /** The known arrivals from a companion, oldest first: the ID there, and that in the queue. */
+  *arrivals(origin: 'later' | 'dead'): Generator<[StreamId, StreamId]> {
+    const rows = this.#steps[origin]
+    for (rows.first(); rows.valid; rows.next()) yield [companionIdIn(rows), rows.id()]
+  }
+
   /** @returns null: no step of the entry `id` was forgotten */
   gapAt(origin: Origin, id: StreamId): Gap | null {
     const gap = this.#gaps[origin]

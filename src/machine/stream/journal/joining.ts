@@ -8,52 +8,49 @@ import { WORKERS } from '../jobs/format.ts'
 import { hasPassed, inspectStreamAt } from '../jobs/queue-keys.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
 import type { NewIdOf } from '../lineage.ts'
-import type { Stream } from '../stream.ts'
-import { compareIds, equalIds, MIN_ID } from '../stream-id.ts'
-import { backlogIn } from '../tenants/backlogs.ts'
+import { Stream } from '../stream.ts'
+import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { Cell } from './cell.ts'
 import { cellTableOf } from './cell-table.ts'
 import { CELLS_MAX, MARK } from './format.ts'
 import { Journal } from './journal.ts'
-import {
-  backlogPlaceOf,
-  inQueue,
-  type JournalRow,
-  Journals,
-  type Place,
-  streamNumberOf,
-} from './journals.ts'
+import { inQueue, type JournalRow, Journals, type Place, streamNumberOf } from './journals.ts'
 import { rouse } from './parking.ts'
+import { Survivors } from './survivors.ts'
 import { UnsentLetters } from './unsent-letters.ts'
 
 /**
  * To be called when the queue has got entries of `old`, and its groups their rows.
  *
- * @param isAnew the live queue was made after the old one was lost, and all journals and letters with it
+ * @param lostTo the edge of the join, if the old queue was lost with all its journals and letters; null: it was trimmed
  */
 export function joinJournals(
   step: DeliveryStep,
   old: Stream,
   newIdOf: NewIdOf,
-  isAnew: boolean,
+  lostTo: StreamId | null,
 ): void {
   const { journals, letters } = old.queue ?? {}
-  if (isAnew && letters?.size) {
+  if (lostTo !== null && letters?.size) {
     const queue = queueStateOf(step.stream)
     queue.letters ??= new UnsentLetters()
     for (const key of letters.all()) queue.letters.adopt(key)
     noteLoad(step)
   }
   if (!journals?.size) return
-  const isStranger = isAnew ? strangersOf(step) : null
+  const survivors = lostTo && new Survivors(step, old, lostTo)
   for (const row of journals.all()) {
     const from = journals.whereIs(row)
-    const entryId = from.stream === 'queue' ? newIdOf(from.entryId) : null
-    if (entryId !== null && !hasPassed(step.stream, entryId))
-      give(step, journals, row, inQueue(entryId))
-    // The job is in a stream that has outlived the queue, or that has handed over the row already.
-    else if (from.stream !== 'queue' && isStranger?.(from) === false && !sameAs(step, row))
-      give(step, journals, row, from)
+    if (from.stream === 'queue') {
+      const entryId = newIdOf(from.entryId)
+      if (entryId !== null && !hasPassed(step.stream, entryId))
+        give(step, journals, row, inQueue(entryId))
+      continue
+    }
+    // A stream that was lost too may have handed over the row already.
+    const to = sameAs(step, row) ? null : survivors?.whereIs(from)
+    const isRetried = from.stream === 'dead' && to?.stream === 'queue'
+    if (to) give(step, journals, { ...row, round: row.round + Number(isRetried) }, to)
   }
   noteLoad(step)
 }
@@ -62,7 +59,7 @@ export function joinJournals(
 export function placeJournals(step: DeliveryStep, replaced: Value | null): void {
   const { state, key, stream } = step
   if (stream.queue !== null) stream.queue.load = 0
-  const former = replaced?.type === 'stream' ? replaced.queue?.journals : null
+  const former = replaced instanceof Stream ? replaced.queue?.journals : null
   // Delayed jobs and dead letters stay if the backup has no stream to replace theirs.
   for (const location of former ? (['later', 'dead'] as const) : [])
     for (const row of former?.movedTo({ stream: location, entryId: MIN_ID }) ?? []) {
@@ -99,25 +96,6 @@ function noteLoad({ state, key, stream, at }: DeliveryStep): void {
   state.noteChange(key)
   // The table's alarm has the letters sent.
   if (table !== null) state.alarms.advance(table.key, at.now)
-}
-
-/** Tells whether a live job may have the place of an old one outside the queue's own stream. */
-function strangersOf({ state, key, stream }: DeliveryStep): (place: Place) => boolean {
-  const tenants = new Map<number | undefined, string>()
-  for (const tenant of state.table.backlogs.of(key).keys())
-    tenants.set(backlogPlaceOf(tenant).tenantHash, tenant)
-  return ({ stream: location, entryId, tenantHash }) => {
-    if (location !== 'backlog') {
-      const reusedUpTo = inspectStreamAt(state, key, location)?.trail?.reusedUpTo
-      return reusedUpTo !== undefined && compareIds(entryId, reusedUpTo) <= 0
-    }
-    const tenant = tenants.get(tenantHash)
-    if (tenant === undefined || !backlogIn(state, key, tenant)?.has(entryId)) return false
-    const gaps = stream.queue?.tenants?.ledger.gapsOf(tenant, true, MIN_ID) ?? []
-    return gaps.some(
-      ({ after, last }) => compareIds(after, entryId) < 0 && compareIds(entryId, last) <= 0,
-    )
-  }
 }
 
 /** The live state of an old journal; null: it has ended. */

@@ -324,6 +324,23 @@ test('a job that has got a signal since the loss has that one and its old cells'
   assert.deepEqual(sorted(q.drain()), { a: ['early', 'late'], b: [] })
 })
 
+test('a job that has outlived its queue, and has entered the new one, gets its cells back', () => {
+  const q = new Queue()
+  q.add('dead')
+  const [job] = q.read()
+  q.step(job, 'step')
+  q.kill(job)
+  q.add('delayed', '', 1_000)
+  q.signal('delayed', 'early')
+  const backup = sent(q.keys())
+  q.lines('DEL q')
+  q.define()
+  q.pass(1_000)
+  q.lines('XJOB RETRY q ID dead')
+  q.restore(backup)
+  assert.deepEqual(sorted(q.drain()), sorted(q.cells))
+})
+
 test('a dead letter that comes back gets a copy of the journal that its retry has', () => {
   const q = new Queue()
   q.add('a')
