@@ -7,6 +7,7 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { DAY_MS } from '../support/backup/samples.ts'
 import { variants } from '../support/full.ts'
 import { SMALL_EXTENTS } from '../support/long-stream.ts'
+import { JOURNALS } from './backup/journals.ts'
 import { LARGE } from './backup/large.ts'
 import { LATE_ENTRIES } from './backup/late-entries.ts'
 import { LONG_STREAMS } from './backup/long-streams.ts'
@@ -34,6 +35,7 @@ const CASES = [
   ...variants(Object.entries(LONG_STREAMS)),
   ...variants(Object.entries(TABLES), 4),
   ...Object.entries(TENANTS),
+  ...Object.entries(JOURNALS),
   ...variants(Object.entries(LARGE), 0),
 ]
 
