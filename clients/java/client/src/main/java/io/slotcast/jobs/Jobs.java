@@ -23,6 +23,7 @@ import slotcast.v1.Work.WorkOpen;
 /** The queues and workers of a client. */
 public final class Jobs {
   static final int TENANTS_VERSION = 16;
+  static final int JOURNAL_VERSION = 16;
   private static final Log LOG = new Log(Jobs.class);
   private static final int HINTS_MAX = 1000;
 
@@ -74,7 +75,8 @@ public final class Jobs {
     Objects.requireNonNull(handler, "handler");
     return serve(queues, job -> {
       handler.handle(job);
-      if (((Attempt<T>) job).keepsResult()) {
+      var attempt = (Attempt<T>) job;
+      if (attempt.keepsResult() && !attempt.isParked()) {
         hint(job.queue(), "A job of {} is done without the result that its producer has asked for, because work "
             + "ignores what a handler returns. To return results, start the worker with serve");
       }
