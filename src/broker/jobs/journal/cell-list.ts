@@ -14,14 +14,17 @@ export function listCells(
   entry: string,
   done: Done<CellInfo[]>,
 ): void {
-  const cells: CellInfo[] = []
+  const cells = new Map<string, CellInfo>()
   const read = (cursor: number): void =>
     commands.persist(
       ['XJOB', 'CELLS', key, entry, String(cursor)],
       onSuccess(done, reply => {
         const [next, page] = itemsOf(reply)
-        for (const each of itemsOf(page)) cells.push(cellIn(each))
-        if (numberIn(next) === 0 || cells.length >= CELLS_MAX) done(cells.reverse())
+        const { size } = cells
+        for (const cell of itemsOf(page).map(cellIn)) cells.set(cell.name, cell)
+        // If somebody has deleted the table, the cells that were made again form a circle.
+        const isLast = numberIn(next) === 0 || cells.size === size || cells.size >= CELLS_MAX
+        if (isLast) done([...cells.values()].reverse())
         else read(numberIn(next))
       }),
     )
