@@ -72,6 +72,7 @@ function unfolded({ confirmed, confirmedSeries = [], jobs, ...rest }: NodeFrame)
   )
   return {
     ...rest,
+    cells: (rest.cells ?? []).map(({ token, call, answer }) => ({ token, call, ...answer })),
     confirmedSeries,
     confirmed: [...confirmed, ...tokens],
     jobs: jobs.flatMap(job => ('slice' in job ? jobsOf(job) : job)),

@@ -2,6 +2,7 @@
 //
 // A request first reads its cell, so a handler that runs again writes nothing for what it has finished. A cell that is
 // not complete is opened, which also does what time has made due. If it still is not complete, the job must park.
+// Once an attempt has come to all cells of its journal, its further steps need no read.
 
 import { JOURNAL_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -12,9 +13,9 @@ import { rangeFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import { badName, tooManyCells, valueFault } from '../../../machine/stream/journal/errors.ts'
 import { CELLS_MAX, NAME_BYTES_MAX } from '../../../machine/stream/journal/format.ts'
 import { isTransient, reasonOf, type Word } from '../commands.ts'
-import { bytesIn, itemsOf, numberIn, textIn } from '../replies.ts'
+import { bytesIn, numberIn, textIn } from '../replies.ts'
 import { levelFault } from '../settings.ts'
-import type { Attempt, CancelReason } from '../work/attempt.ts'
+import type { Attempt, CancelReason, CellUse, CellUses } from '../work/attempt.ts'
 import type { LinkHost, QueueLink } from '../work/link.ts'
 import {
   type Answer,
@@ -40,9 +41,11 @@ const usedTwice = fail(
 const onlyWorkers = fail(`ERR only the group ${WORKERS} has steps, sleeps, signals and children`)
 const notAsked = fail('ERR a worker must set takes_cells before it asks for cells')
 
+type CellStream = { readonly link: QueueLink; readonly cells: CellSender }
+
 export interface CellHost extends LinkHost {
   /** Undefined: the worker does not hold that job. */
-  heldJob(token: string): { attempt: Attempt; link: QueueLink; cells: CellSender } | undefined
+  heldJob(token: string): { readonly attempt: Attempt; readonly stream: CellStream } | undefined
   cancel(attempt: Attempt, reason: CancelReason): void
   answer(answer: CellAnswer): void
   /** Calls `resume` once the worker has taken the answers so far. */
@@ -53,6 +56,21 @@ function bytesOf(request: CellRequest): number {
   if (request.kind === 'result') return REQUEST_BYTES + request.value.length
   if (request.kind !== 'children') return REQUEST_BYTES
   return request.jobs.reduce((sum, { data }) => sum + REQUEST_BYTES + data.length, REQUEST_BYTES)
+}
+
+/** @param existingCount the cells that were known when the request was sent. A read counts them all */
+function noteReply(
+  uses: CellUses,
+  name: string,
+  items: readonly Reply[],
+  existingCount: number,
+): void {
+  const use = uses.byName.get(name) as CellUse
+  if (textIn(items[0]) === 'empty') uses.isCaughtUp ||= numberIn(items[2]) === existingCount
+  else if (!use.exists) {
+    use.exists = true
+    uses.existingCount += 1
+  }
 }
 
 export class CellCalls {
@@ -68,25 +86,41 @@ export class CellCalls {
     const host = this.#host
     const { token, call, name } = request
     const held = host.heldJob(token)
-    const tell = (answer: Answer): void => {
-      if (held !== undefined && answer.kind === 'error') held.attempt.lacksCell = true
-      host.answer({ token, call, ...answer })
-    }
     const refusal = held?.attempt.isLeased ? this.#refusalOf(held.attempt, request) : null
     if (!held?.attempt.isLeased || refusal !== null) {
-      tell(refusal ?? passing(attemptOver))
+      if (held !== undefined) held.attempt.lacksCell = true
+      host.answer({ token, call, answer: refusal ?? passing(attemptOver) })
       return
     }
-    const { attempt, link, cells } = held
-    attempt.calls ??= new Map()
-    const earlier = attempt.calls.get(name)
+    const { attempt, stream } = held
+    attempt.cells ??= { byName: new Map(), existingCount: 0, isCaughtUp: false }
+    const { byName, isCaughtUp } = attempt.cells
+    const earlier = byName.get(name)
     const isResult = request.kind === 'result'
     // A repetition shares the answer of the open request, but the answer to a step is none to its result.
     if (earlier?.isOpen === true && (earlier.isResult || !isResult)) return
-    const use = { call, isResult, isOpen: true }
-    attempt.calls.set(name, use)
+    const isNewStep = isCaughtUp && earlier === undefined && request.kind === 'step'
+    const use = { call, isResult, isOpen: !isNewStep, exists: earlier?.exists === true }
+    byName.set(name, use)
+    if (isNewStep) host.answer({ token, call, answer: EMPTY })
+    else serve(request, this.#callFor(request, attempt, stream, use))
+  }
+
+  #callFor(
+    request: CellRequest,
+    attempt: Attempt,
+    { link, cells }: CellStream,
+    use: CellUse,
+  ): CellCall {
+    const host = this.#host
+    const { token, call, name } = request
+    const uses = attempt.cells as CellUses
     const bytes = bytesOf(request)
     this.bytes += bytes
+    const tell = (answer: Answer): void => {
+      if (answer.kind === 'error') attempt.lacksCell = true
+      host.answer({ token, call, answer })
+    }
     const end = (answer: Answer): void => {
       // Several partitions may each find that the lease is over.
       if (!use.isOpen) return
@@ -97,16 +131,18 @@ export class CellCalls {
     const kind = request.kind === 'result' ? 'step' : request.kind
     const refused = (reply: Reply): void => end(this.#answerTo(attempt, link, reply))
     const ask = (argument: Word | null, next: (items: readonly Reply[]) => void): void => {
+      const { existingCount } = uses
       const done = (reply: Reply): void => {
-        const waits = isResult && isError(reply) && isTransient(reply)
-        if (reply.kind === 'array') next(itemsOf(reply))
-        else if (waits && attempt.isLeased) this.#askLater(link, reply, () => ask(argument, next))
+        const waits = use.isResult && isError(reply) && isTransient(reply)
+        if (reply.kind === 'array') {
+          noteReply(uses, name, reply.items, existingCount)
+          next(reply.items)
+        } else if (waits && attempt.isLeased) this.#askLater(link, reply, () => ask(argument, next))
         else refused(reply)
       }
-      cells.add({ attempt, name, kind, ...(argument !== null && { argument }), done })
+      cells.add({ attempt, name, kind, argument, done })
     }
-    const whenDrained = (resume: () => void): void => host.whenDrained(resume)
-    serve(request, { attempt, link, name, ask, tell, end, refused, whenDrained })
+    return { attempt, link, name, ask, tell, end, refused, host }
   }
 
   /** A step has run, so its result is never dropped. It waits for memory under its lease. */
@@ -118,7 +154,8 @@ export class CellCalls {
     })
   }
 
-  #refusalOf({ calls }: Attempt, request: CellRequest): Answer | null {
+  #refusalOf({ cells }: Attempt, request: CellRequest): Answer | null {
+    const calls = cells?.byName
     const { commands, open } = this.#host
     const { name, call } = request
     const early = levelFault(commands.ports.directory.map().level, JOURNAL_LEVEL)
@@ -140,7 +177,7 @@ export class CellCalls {
       if (attempt.isLeased) this.#host.cancel(attempt, numberIn(reply) < 0 ? 'removed' : 'lost')
       return passing(attemptOver)
     }
-    if (reasonOf(reply) === 'DATALOSS') return passing(reply)
+    if (reasonOf(reply) === 'DATALOSS' || reasonOf(reply) === 'NOAUTH') return passing(reply)
     if (!isTransient(reply)) return permanent(reply)
     // A job whose cell is not there yet parks only for a moment (machine/stream/journal/parking.ts).
     link.warnOf(reply)

@@ -44,7 +44,7 @@ export type Answer =
     }
   | { readonly kind: 'error'; readonly error: ErrorReply; readonly isPermanent: boolean }
 
-export type CellAnswer = Call & Answer
+export type CellAnswer = Call & { readonly answer: Answer }
 
 export const EMPTY: Answer = { kind: 'empty' }
 export const PARK: Answer = { kind: 'park' }

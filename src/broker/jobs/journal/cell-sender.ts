@@ -18,7 +18,7 @@ export type CellCommand = {
   readonly attempt: Attempt
   readonly name: string
   readonly kind: CellKind
-  readonly argument?: Word
+  readonly argument: Word | null
   /** An error is OOM, DATALOSS, or the shard's refusal of this cell. */
   readonly done: (reply: Reply) => void
 }
@@ -37,7 +37,7 @@ export class CellSender {
   }
 
   add(cell: CellCommand): void {
-    const lane = cell.argument === undefined ? this.#reads : this.#writes
+    const lane = cell.argument === null ? this.#reads : this.#writes
     let batch = this.#open.get(lane)
     if (batch === undefined || batch.cells.length >= CELLS_MAX || batch.bytes >= BYTES_SOFT_MAX) {
       batch = { cells: [], bytes: 0 }
@@ -65,7 +65,7 @@ export class CellSender {
     const words: Word[] = ['XJOB', lane.name, link.key, open.worker]
     for (const { attempt, name, kind, argument } of cells) {
       words.push(attempt.entry, attempt.delivery, name, kind)
-      if (argument !== undefined) words.push(argument)
+      if (argument !== null) words.push(argument)
     }
     commands.run(words, reply => {
       const delay = isError(reply) ? this.#retryDelay(lane, reply) : null
@@ -74,7 +74,7 @@ export class CellSender {
         return
       }
       lane.inFlight -= 1
-      if (isError(reply)) this.#fail(lane, cells, reply, delay !== null)
+      if (isError(reply)) this.#fail(lane, cells, reply)
       else this.#take(lane, cells, itemsOf(reply))
       link.host.proceed()
     })
@@ -85,11 +85,11 @@ export class CellSender {
     return isOfOneCell(lane, error) ? null : this.#link.failed(error)
   }
 
-  /** One cell may have caused the error, so each gets a command of its own. */
-  #fail(lane: Lane, cells: readonly CellCommand[], error: ErrorReply, isOver: boolean): void {
+  /** One cell may have caused the error, so each gets a command of its own. Any other error has ended their attempts. */
+  #fail(lane: Lane, cells: readonly CellCommand[], error: ErrorReply): void {
     if (cells.length > 1 && isOfOneCell(lane, error))
       lane.waiting = cells.map(cell => [cell]).concat(lane.waiting)
-    else for (const { done } of cells) done(isOver ? ZERO : error)
+    else for (const { done } of cells) done(isOfOneCell(lane, error) ? error : ZERO)
   }
 
   #take(lane: Lane, cells: readonly CellCommand[], replies: readonly Reply[]): void {

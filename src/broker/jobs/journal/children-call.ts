@@ -3,9 +3,9 @@
 // The node opens the cell, adds the children, and seals it. Whenever the handler asks again before they have all
 // ended, it looks up those that have not reported. So it finishes what a crash has left undone, and finds lost ones.
 
-import type { Ms } from '../../../base/types.ts'
 import { crc32 } from '@node-rs/crc32'
 import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, fail, type Reply, ZERO } from '../../../machine/replies/reply.ts'
 import type { ChildrenPhase } from '../../../machine/stream/journal/commands/cell-reply.ts'
@@ -59,7 +59,7 @@ export type CellCall = {
   end(answer: Answer): void
   /** Ends the call with an error, or with a number that tells that its lease is over. */
   refused(reply: Reply): void
-  whenDrained(resume: () => void): void
+  readonly host: { whenDrained(resume: () => void): void }
 }
 
 /** See machine/stream/journal/commands/cell-reply.ts. */
@@ -277,7 +277,7 @@ export class ChildrenCall {
 
   #conclude(cell: OpenCell): void {
     if (cell.state === 'waiting') this.#call.end(PARK)
-    else this.#sendOutcomes(cell, 0, [], 0)
+    else this.#call.host.whenDrained(() => this.#sendOutcomes(cell, 0, [], 0))
   }
 
   /** @param named the first failures so far, as text */
@@ -301,7 +301,7 @@ export class ChildrenCall {
       const part = { kind: 'children', first, outcomes, more, failure } as const
       if (!more) return call.end(part)
       call.tell(part)
-      call.whenDrained(() => this.#sendOutcomes(cell, next, named, failed))
+      call.host.whenDrained(() => this.#sendOutcomes(cell, next, named, failed))
     })
   }
 }

@@ -62,6 +62,21 @@ export function oldestFirst(attempts: readonly Attempt[]): Attempt[] {
   )
 }
 
+/** A name that a handler has used for a cell. `isOpen`: a request is under way. `exists`: the shard has the cell. */
+export type CellUse = {
+  readonly call: number
+  readonly isResult: boolean
+  isOpen: boolean
+  exists: boolean
+}
+
+export type CellUses = {
+  readonly byName: Map<string, CellUse>
+  existingCount: number
+  /** The attempt has used all cells that earlier ones have made, so any further step is new. */
+  isCaughtUp: boolean
+}
+
 export class Attempt {
   readonly token: string
   readonly location: StreamLocation
@@ -88,11 +103,8 @@ export class Attempt {
   isLost = false
   /** `at` is monotonic. */
   cancelled: { readonly reason: CancelReason; readonly at: Ms } | null = null
-  /** The names that its handler has used for cells, each with its call, and whether a request is under way. */
-  calls: Map<
-    string,
-    { readonly call: number; readonly isResult: boolean; isOpen: boolean }
-  > | null = null
+  /** Null: its handler has asked for no cell. */
+  cells: CellUses | null = null
   /** A request for a cell has failed, so its handler may have returned without the work. */
   lacksCell = false
   /** Null: its time limit is not running. */

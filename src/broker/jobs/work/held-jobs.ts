@@ -231,9 +231,9 @@ export class HeldJobs {
   }
 
   /** A job of a series gets an attempt of its own. */
-  heldJob(token: string): (WorkedStream & { readonly attempt: Attempt }) | undefined {
+  heldJob(token: string): { readonly attempt: Attempt; readonly stream: WorkedStream } | undefined {
     const attempt = this.#find(token)
-    return attempt && { ...this.#streamOf(attempt), attempt }
+    return attempt && { attempt, stream: this.#streamOf(attempt) }
   }
 
   #find(token: string, place = this.#placeOf(token)): Attempt | undefined {

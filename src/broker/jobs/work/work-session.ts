@@ -300,7 +300,7 @@ export class WorkSession implements QueueHost, CellHost {
 
   answer(answer: CellAnswer): void {
     this.#out().cells.push(answer)
-    this.#answerBytes += answerBytes(answer)
+    this.#answerBytes += answerBytes(answer.answer)
     if (this.#answerBytes >= ANSWERS_BYTES_SOFT_MAX) this.#send()
   }
 

@@ -47,20 +47,35 @@ export class Journal {
   readonly text: string
   readonly #journals: Journals
   #table: JobTable | null
+  /** The last name that has no cell, with its free hash and the id of that record. */
+  #free: readonly [name: string, hash: number, id: string] | null = null
 
-  constructor(state: Keyspace, queue: string, journals: Journals, row: JournalRow) {
+  constructor(
+    state: Keyspace,
+    queue: string,
+    journals: Journals,
+    row: JournalRow,
+    table = cellTableOf(state, queue),
+  ) {
     this.state = state
     this.queue = queue
     this.row = row
     this.text = `${formatId(row.name)}.${row.nonce}`
     this.#journals = journals
-    this.#table = cellTableOf(state, queue)
+    this.#table = table
   }
 
   static at(state: Keyspace, queue: string, place: Place): Journal | null {
     const journals = journalsOf(state, queue)
     const row = journals?.at(place)
     return journals && row ? new Journal(state, queue, journals, row) : null
+  }
+
+  /** Like `at` for another job of the same queue, within the same command. It shares the table. */
+  beside(place: Place): Journal | null {
+    const row = this.#journals.at(place)
+    const table = this.#table ?? cellTableOf(this.state, this.queue)
+    return row && new Journal(this.state, this.queue, this.#journals, row, table)
   }
 
   /** @param text as in `text` */
@@ -115,7 +130,9 @@ export class Journal {
   #probe(name: string, skipsLost: boolean): Cell | number {
     let hash = this.#hashOf(name)
     for (let left = CELLS_MAX; left > 0; left -= 1) {
-      const cell = this.cellAt(hash, skipsLost)
+      const id = `${this.text}:${hash}`
+      const cell = this.#cellWith(id, hash, skipsLost)
+      if (cell === null) this.#free = [name, hash, id]
       if (cell === null || cell.name === name) return cell ?? hash
       hash = (hash % 0xffff_ffff) + 1
     }
@@ -129,7 +146,11 @@ export class Journal {
   }
 
   cellAt(hash: number, skipsLost = false): Cell | null {
-    const record = this.#table?.find(`${this.text}:${hash}`, false, skipsLost) ?? null
+    return this.#cellWith(`${this.text}:${hash}`, hash, skipsLost)
+  }
+
+  #cellWith(id: string, hash: number, skipsLost: boolean): Cell | null {
+    const record = this.#table?.find(id, false, skipsLost) ?? null
     return record && decodeCell(hash, record)
   }
 
@@ -146,13 +167,25 @@ export class Journal {
   /** Makes the cell `name`, which must not exist. `put` must follow. */
   add(name: string, kind: CellKind, now: Ms): Cell {
     const { row } = this
-    const hash = this.#probe(name, false) as number
+    const free = this.#free?.[0] === name ? this.#free : null
+    const hash = free?.[1] ?? (this.#probe(name, false) as number)
+    this.#free = null
     const previous = row.newest
     row.newest = hash
     row.cellCount += 1
-    const record = newRecord(`${this.text}:${hash}`, row.name, row.nonce, now)
-    const times = { startedAt: now, dueAt: 0, endedAt: 0 }
-    return { hash, kind, name, previous, ...times, isTimedOut: false, children: null, record }
+    const record = newRecord(free?.[2] ?? `${this.text}:${hash}`, row.name, row.nonce, now)
+    return {
+      hash,
+      kind,
+      name,
+      previous,
+      startedAt: now,
+      dueAt: 0,
+      endedAt: 0,
+      isTimedOut: false,
+      children: null,
+      record,
+    }
   }
 
   /** Writes the cell and the row. The object must not be written twice. */

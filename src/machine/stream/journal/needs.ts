@@ -24,6 +24,13 @@ export class CellNeeds {
     this.#now = now
   }
 
+  /** Whether the whole table can go without a look at its records. */
+  get needsNone(): boolean {
+    const value = this.#state.inspect(this.#queue)
+    const queue = value?.type === 'stream' ? value.queue : null
+    return this.#state.shared.load === 0 && !queue?.journals?.size && !queue?.letters?.size
+  }
+
   isNeeded({ id, entryId, deliveries: nonce }: TableRecord): boolean {
     const [state, queue] = [this.#state, this.#queue]
     // A restore counts on the records that it has found here, and their rows or jobs may come much later.

@@ -1,6 +1,6 @@
 // Converts the requests for cells and their answers. The broker checks the values.
 
-import type { CellAnswer, CellRequest } from '../../../broker/jobs/journal/cell-messages.ts'
+import type { Answer, CellAnswer, CellRequest } from '../../../broker/jobs/journal/cell-messages.ts'
 import type * as wire from '../../../gen/slotcast/v1/work.ts'
 import { CHILDREN_MAX } from '../../../machine/stream/journal/format.ts'
 import { errorMessageOf } from '../failure.ts'
@@ -36,13 +36,12 @@ export function cellRequestOf({ token, call, name, kind }: wire.CellRequest): Ce
   }
 }
 
-export function cellMessageOf(given: CellAnswer): wire.CellAnswer {
-  const { token, call } = given
+export function cellMessageOf({ token, call, answer: given }: CellAnswer): wire.CellAnswer {
   const permanent = given.kind === 'error' && given.isPermanent
   return { token, call, permanent, answer: answerOf(given) }
 }
 
-function answerOf(given: CellAnswer): wire.CellAnswer['answer'] {
+function answerOf(given: Answer): wire.CellAnswer['answer'] {
   if (given.kind === 'value') return { $case: 'value', value: given.value }
   if (given.kind === 'error') return { $case: 'error', value: errorMessageOf(given.error) }
   if (given.kind !== 'children') return { $case: given.kind, value: true }

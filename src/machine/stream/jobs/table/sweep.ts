@@ -83,10 +83,14 @@ export function frontOf(stream: Stream, from: StreamId): TableRecord[] {
 /** Sweeps the front of the table of `queue`, and deletes the table if nothing is left. */
 export function sweep(table: JobTable, queue: string, now: Ms): void {
   const { state, stream, index } = table
+  const cells = table.key === cellsKeyOf(queue) ? new CellNeeds(state, queue, now) : null
+  if (cells?.needsNone === true && now >= index.loadedAt + LOAD_MS) {
+    state.delete(table.key)
+    return
+  }
   const isForced = forcedAt(stream, index) <= now
   const mayCopy = !isCrowded(stream)
   const records = frontOf(stream, stream.firstId())
-  const cells = table.key === cellsKeyOf(queue) ? new CellNeeds(state, queue, now) : null
   const isLive = (record: TableRecord): boolean =>
     cells?.isNeeded(record) ?? presenceOf(state, { queue, id: record.id, record }) !== false
   let swept: StreamId | null = null

@@ -3,7 +3,8 @@
 //   state, value
 //   state, nothing, queue, token, digest, marks, phase, tenant, link      for children
 //
-// The state `empty` says that there is no cell. For children the job's `order` then takes the place of the value.
+// The state `empty` says that there is no cell. For children the job's `order` then takes the place of the value, and
+// the number of the job's cells follows.
 
 import { entryIn, partitionOfKey } from '../../../../base/partitions.ts'
 import { array, integer, type Reply, text } from '../../../replies/reply.ts'
@@ -21,7 +22,11 @@ import { linkText } from '../parent-link.ts'
  */
 export type ChildrenPhase = 'add' | 'retry' | 'look' | 'hold'
 
-export function stateReply(state: CellState | 'empty', value = ''): Reply {
+export function emptyReply(order: string, cellCount: number): Reply {
+  return array([text('empty'), nameReply(order), integer(cellCount)])
+}
+
+export function stateReply(state: CellState, value = ''): Reply {
   return array([text(state), nameReply(value)])
 }
 

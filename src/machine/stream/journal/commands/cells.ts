@@ -35,7 +35,7 @@ import { BATCH_MAX, CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from '../for
 import { isBeingRestored, Journal, journalsOf } from '../journal.ts'
 import { inQueue, JOURNAL_BYTES } from '../journals.ts'
 import { park } from '../parking.ts'
-import { bytesOfCell, cellReply, stateReply } from './cell-reply.ts'
+import { bytesOfCell, cellReply, emptyReply, stateReply } from './cell-reply.ts'
 import {
   badJobs,
   ENDS_JOBS,
@@ -81,16 +81,26 @@ function parseAsked(argv: Argv, i: number): Asked | ErrorReply {
 function parseOpened(argv: Argv, i: number): Opened | ErrorReply {
   const asked = parseAsked(argv, i)
   if (isError(asked)) return asked
+  const { entryId, delivery, name, kind } = asked
   const fault = valueFault(argv.length(i + 4))
   if (fault !== null) return fault
   const word = argv.latin1(i + 4)
-  if (asked.kind === 'step') return { ...asked, value: word, ms: null, children: null }
+  if (kind === 'step')
+    return { entryId, delivery, name, kind, value: word, ms: null, children: null }
   const [, time, count, digest, token = '', queue = ''] =
-    (asked.kind === 'children' ? CHILDREN : /^(\d{0,13})$/).exec(word) ?? []
+    (kind === 'children' ? CHILDREN : /^(\d{0,13})$/).exec(word) ?? []
   const fits = Number(count ?? 0) <= CHILDREN_MAX && queue.length <= limits.keyBytesMax
   if (time === undefined || Number(time) > limits.durationMsMax || !fits) return badJobs
   const children = count ? { count: Number(count), digest: Number(digest), token, queue } : null
-  return { ...asked, value: '', ms: time === '' ? null : Number(time), children }
+  return {
+    entryId,
+    delivery,
+    name,
+    kind,
+    value: '',
+    ms: time === '' ? null : Number(time),
+    children,
+  }
 }
 
 function batchOf<T>(
@@ -136,6 +146,16 @@ function foreseeCells<T extends LeasedJob>(
   }
 }
 
+/** Finds the journals of one command's jobs, and looks the queue up only once. */
+function journalFinder(state: Keyspace, key: string): (job: LeasedJob) => Journal | null {
+  let last: Journal | null = null
+  return ({ entryId }) => {
+    const found = last ? last.beside(inQueue(entryId)) : Journal.at(state, key, inQueue(entryId))
+    last = found ?? last
+    return found
+  }
+}
+
 function lacksJournal(state: Keyspace, key: string, { entryId }: LeasedJob): boolean {
   return journalsOf(state, key)?.has(inQueue(entryId)) !== true
 }
@@ -151,10 +171,11 @@ function readCells(state: Keyspace, all: Batch<Asked>, at: ApplyContext): Reply 
     job.kind === 'children' || lacksJournal(state, key, job)
   foreseeCells(state, { ...all, jobs }, ({ name }) => [name], readsEntry)
   foreseePendingJobs(state, key, () => jobs.filter(readsEntry).map(({ entryId }) => entryId), true)
+  const journalOf = journalFinder(state, key)
   const [replies, bytes] = firstReplies(jobs, job => {
     const lease = worked.isLeased(job)
     if (lease !== true) return lease
-    const journal = Journal.at(state, key, inQueue(job.entryId))
+    const journal = journalOf(job)
     const cell = journal?.find(job.name) ?? null
     if (journal === null || cell === null) return absence(state, key, worked.stream, job, journal)
     if (cell.kind !== job.kind) return otherKind(cell.kind, job.kind)
@@ -191,12 +212,11 @@ function absence(
   if (record?.location === 'done' && equalIds(record.entryId, entryId)) return isReplayed
   const order = entry !== null && kind === 'children' ? findValue(entry, JOB_FIELDS.order) : -1
   const value = entry === null || order < 0 ? '' : wordAt(entry, order)
-  return Journal.refusalOf(state, key, journal) ?? stateReply('empty', value)
+  return Journal.refusalOf(state, key, journal) ?? emptyReply(value, journal?.row.cellCount ?? 0)
 }
 
-function openCell(step: DeliveryStep, job: Opened): Reply {
+function openCell(step: DeliveryStep, job: Opened, known: Journal | null): Reply {
   const { state, key, stream, at } = step
-  const known = Journal.at(state, key, inQueue(job.entryId))
   const found = known?.find(job.name) ?? null
   const dueAt = job.ms === null ? 0 : at.now + job.ms
   const entry = job.children && stream.get(job.entryId)
@@ -213,7 +233,8 @@ function openCell(step: DeliveryStep, job: Opened): Reply {
   const refusal = Journal.refusalOf(state, key, known)
   if (refusal !== null) return refusal
   const bytes = JOURNAL_BYTES + RECORD_BYTES + job.value.length + (job.children?.count ?? 0)
-  if (!takesRoom(state, cellTableOf(state, key), bytes)) return state.shared.growth.refuse()
+  if (!takesRoom(state, known?.table ?? cellTableOf(state, key), bytes))
+    return state.shared.growth.refuse()
   const journal = known ?? Journal.begin(step, inQueue(job.entryId))
   const cell = journal.add(job.name, job.kind, at.now)
   cell.record.result = job.value
@@ -245,9 +266,10 @@ function beginChildren(journal: Journal, cell: Cell, given: NewChildren, tenant:
 
 function openCells(step: DeliveryStep, batch: Batch<Opened>): Reply {
   const worked = workedBy(step.state, batch)
+  const journalOf = journalFinder(step.state, step.key)
   const [replies] = firstReplies(batch.jobs, job => {
     const lease = worked?.isLeased(job) ?? ZERO
-    return lease === true ? openCell(step, job) : lease
+    return lease === true ? openCell(step, job, journalOf(job)) : lease
   })
   return replies
 }
