@@ -66,7 +66,7 @@ export type ClientCloseOptions = {
   readonly flushMs?: number
 }
 
-export type AddingParts = Pick<QueueHost, 'locator' | 'version'> & {
+export type AddingParts = Pick<QueueHost, 'locator' | 'version' | 'calls'> & {
   readonly partitioner: Partitioner
 }
 
@@ -126,7 +126,7 @@ export class Client implements Executor {
     const locator: Locator = new Locator(calls, this.#clusterMap, settings.deadlineMs)
     const version = new ClusterVersion(this.#submit.bind(this, ['PING']), lanes)
     const partitioner = new Partitioner(locator, settings, lanes, new ScheduleSender(calls))
-    addingParts.set(this, { partitioner, locator, version })
+    addingParts.set(this, { partitioner, locator, version, calls })
     const open = (): number => this.#dispatcher.open
     const adder = new Adder({ partitioner, locator, version, writes: this.#writes, open }, settings)
     const hasMiddleware = settings.middleware.add !== null

@@ -6,9 +6,10 @@
 import { status } from '@grpc/grpc-js'
 import type { Ms } from '../base/types.ts'
 import { type AddingParts, addingParts, type Client } from '../client/client.ts'
-import { ReplyError, UsageError } from '../client/errors.ts'
+import { ReplyError, SlotcastError, UsageError } from '../client/errors.ts'
+import { sendChange } from '../client/jobs/job-change.ts'
 import type { Destination } from '../client/jobs/new-job.ts'
-import { jobOf, type QueueOptions, type RowJob } from './row-job.ts'
+import { jobOf, type QueueOptions, type RowChange, type RowJob } from './row-job.ts'
 import { type Isolation, type Outcome, Shipment } from './shipment.ts'
 import type { Row } from './table.ts'
 
@@ -17,7 +18,13 @@ export const REMEMBER_MS_MIN: Ms = 60_000
 /** A smaller row fits into a message however `cluster.grpc.message_bytes_max` is set. */
 const FITTING_BYTES = 60 * 1024
 const ALONE_MS: Ms = 5_000
+const CHANGE_MS: Ms = 6_000
 const PING_MS: Ms = 3_000
+/** The application has committed a value that its job never sees, so the row stays with one of these reasons. */
+const UNHEARD = {
+  duplicate: 'the job already has this signal, with another value',
+  late: 'the signal is late: the wait for it has timed out',
+}
 
 export class JobSender {
   readonly #connect: () => Promise<Client>
@@ -77,7 +84,7 @@ export class JobSender {
   }
 
   /** @throws UsageError */
-  jobOf(row: Row): RowJob {
+  jobOf(row: Row): RowJob | RowChange {
     return jobOf(row, this.#destinationOf)
   }
 
@@ -87,6 +94,18 @@ export class JobSender {
       if (stop !== null && isOversized(stop.cause)) this.#fittingBytes = FITTING_BYTES
     })
     return shipment
+  }
+
+  /** Signals or removes a job. A job that is unknown counts as removed. */
+  async change({ row, change }: RowChange, abort: AbortSignal): Promise<Outcome> {
+    const call = { signal: abort, deadlineMs: CHANGE_MS }
+    try {
+      const outcome = await sendChange(partsOf(this.#client), change, call)
+      return outcome === 'accepted' ? null : new UsageError(UNHEARD[outcome])
+    } catch (error) {
+      if (!(error instanceof SlotcastError)) throw error
+      return row.bytes > FITTING_BYTES && isOversized(error) ? new UsageError(error.message) : error
+    }
   }
 
   readonly #destinationOf = (name: string, options: QueueOptions): Destination => {

@@ -1,14 +1,16 @@
 // Moves rows into the cluster, one step at a time, such that no stream's trouble or backlog stops the others.
 //
 // Each job has the id of its row, so a row that is read again adds no second job. Shipments may end at any time, but
-// their results change the state only between two reads.
+// their results change the state only between two reads. Rows that signal or remove a job go to changes.ts.
 
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Ms } from '../base/types.ts'
-import { InDoubtError, ReplyError, UsageError } from '../client/errors.ts'
+import { UsageError } from '../client/errors.ts'
 import type { RetryClock } from '../system/retry.ts'
+import { Changes } from './changes.ts'
 import { Cursor, ROWS_MAX } from './cursor.ts'
 import type { JobSender } from './job-sender.ts'
+import { explain, isRefusal, queueText } from './refusals.ts'
 import type { RowJob } from './row-job.ts'
 import type { Settler } from './settler.ts'
 import { type Sent, type Shipment, verdictOf } from './shipment.ts'
@@ -16,6 +18,7 @@ import { type Hold, type Siding, Sidings, type Stream } from './sidings.ts'
 import {
   type OutboxTable,
   type PartitionNote,
+  type QueueFilter,
   READ_BYTES,
   type Row,
   type Verdict,
@@ -32,7 +35,6 @@ const SLOW_ROWS_MAX = 2 * ROWS_MAX
 const SLOW_BYTES_MAX = 5 * READ_BYTES
 /** With so many queues on sidings, the main cursor stops. */
 const QUEUES_MAX = 20_000
-const NAME_LENGTH_MAX = 200
 
 type Ports = {
   readonly table: OutboxTable
@@ -55,9 +57,12 @@ type Trip = {
   isCutShort: boolean
 }
 
+type Group = { readonly stream: Stream; readonly jobs: RowJob[] }
+
 export class Mover {
   readonly #ports: Ports
   readonly #sidings: Sidings
+  readonly #changes: Changes
   readonly #main = new Cursor()
   readonly #behind = new Cursor()
   readonly #trips = new Set<Trip>()
@@ -69,12 +74,14 @@ export class Mover {
   constructor(ports: Ports) {
     this.#ports = ports
     this.#sidings = new Sidings(queue => ports.sender.partitionsOf(queue) || 1)
+    this.#changes = new Changes(ports)
     this.movedAt = ports.clock.monotonic()
   }
 
-  /** How many queues have a stream whose rows wait after a failure. */
+  /** How many queues have rows that wait after a failure. */
   get heldQueues(): number {
-    return new Set(this.#held().map(({ stream }) => stream.queueHash)).size
+    const held = this.#held().map(({ stream }) => stream.queueHash)
+    return new Set([...held, ...this.#changes.failingQueues]).size
   }
 
   /** How many queues are on sidings. Each of them lengthens every read. */
@@ -86,7 +93,8 @@ export class Mover {
   isCutOffFor(ms: Ms): boolean {
     const since = this.#ports.clock.monotonic() - ms
     const holds = this.#held().map(holdOf)
-    return this.movedAt <= since && holds.some(hold => hold.isSilent && hold.since <= since)
+    const isSilent = holds.some(hold => hold.isSilent && hold.since <= since)
+    return this.movedAt <= since && (isSilent || this.#changes.isSilentSince(since))
   }
 
   /** @returns whether more rows are known to wait @throws DatabaseFailure */
@@ -99,7 +107,8 @@ export class Mover {
       await this.#tryHeld()
       const mayRead = this.#sidings.queues < QUEUES_MAX
       if (mayRead) await this.#readMain()
-      return (await this.#readBehind()) || (mayRead && !this.#main.isCaughtUp)
+      const hasMore = (await this.#readBehind()) || (mayRead && !this.#main.isCaughtUp)
+      return (await this.#advanceChanges(false)) || (hasMore && !this.#changes.isFull)
     } catch (error) {
       this.#rewind()
       throw error
@@ -115,6 +124,7 @@ export class Mover {
     this.#rewind()
     for (const trip of this.#trips) cutShort(trip)
     await Promise.all([...this.#trips].map(({ shipment }) => shipment.sent))
+    await this.#changes.halt(forgets)
     await this.#collect()
     await this.#ports.settler.retry()
     if (!forgets) return
@@ -125,7 +135,8 @@ export class Mover {
   /** Finds rows that no cursor would, such as one whose `error` was cleared. @throws DatabaseFailure */
   async findStrays(): Promise<void> {
     const { table, settler } = this.#ports
-    const first = await table.firstWaiting(this.#sidings.clearFilter, settler.rows)
+    const known = [...settler.rows, ...this.#changes.rows]
+    const first = await table.firstWaiting(this.#sidings.clearFilter, known)
     if (first !== null) this.#stray = first
   }
 
@@ -138,11 +149,25 @@ export class Mover {
     return this.#sidings.all().filter(({ hold }) => hold !== null)
   }
 
+  async #advanceChanges(isAwaited: boolean): Promise<boolean> {
+    const hasMoved = await this.#changes.advance(isAwaited)
+    if (hasMoved) this.movedAt = this.#ports.clock.monotonic()
+    return hasMoved
+  }
+
+  async #read(cursor: Cursor, filter: QueueFilter): Promise<readonly Row[]> {
+    const rows = await this.#ports.table.read(cursor, filter)
+    const end = rows.findIndex(row => !this.#changes.admits(row))
+    if (end < 0) return rows
+    cursor.include(BigInt((rows[end] as Row).position))
+    return rows.slice(0, end)
+  }
+
   async #readMain(): Promise<void> {
     const sidings = this.#sidings
     if (this.#stray !== null) this.#main.include(this.#stray)
     this.#stray = null
-    const rows = await this.#ports.table.read(this.#main, sidings.mainFilter)
+    const rows = await this.#read(this.#main, sidings.mainFilter)
     const streams = await this.#send(rows, stream => sidings.get(stream) === undefined)
     if (this.#main.isCaughtUp) return
     // The queue that fills most of a read has a backlog, behind which the rows of other queues should not wait.
@@ -162,7 +187,7 @@ export class Mover {
     const sidings = this.#sidings
     const filter = sidings.behindFilter
     if (filter.hashes.length === 0) return false
-    const rows = await this.#ports.table.read(this.#behind, filter)
+    const rows = await this.#read(this.#behind, filter)
     await this.#send(rows, stream => sidings.get(stream)?.state === 'behind')
     if (!this.#behind.isCaughtUp) return true
     // The main cursor's snapshot is the older one, so it finds all rows that have come since.
@@ -190,8 +215,9 @@ export class Mover {
     for (const { stream, hold } of due) {
       const job = jobs.get((hold as Hold).row.position)
       // Somebody may have deleted or changed the row.
-      if (job === undefined || keyOf(this.#sidings.streamOf(job)) !== keyOf(stream))
-        this.#setBehind(stream)
+      const isGone = job === undefined || keyOf(this.#sidings.streamOf(job)) !== keyOf(stream)
+      // A change may wait for a row of this stream that has committed late.
+      if (isGone || this.#changes.blocks(job.row)) this.#setBehind(stream)
       else {
         this.#sidings.set(stream, 'sending', hold)
         this.#ship(stream, [job])
@@ -204,19 +230,40 @@ export class Mover {
     rows: readonly Row[],
     takes: (stream: Stream) => boolean,
   ): Promise<readonly Stream[]> {
-    const { settler, clock, hasLock } = this.#ports
+    const { clock, hasLock } = this.#ports
     const maySend = hasLock()
     if (!maySend) this.#rewind()
     if (rows.length === 0 || !maySend) return []
     const rejected: Verdict[] = []
-    const groups = new Map<string, { readonly stream: Stream; readonly jobs: RowJob[] }>()
+    const groups = new Map<string, Group>()
     for (const job of this.#jobsOf(rows, rejected)) {
       const stream = this.#sidings.streamOf(job)
       getOrMake(groups, keyOf(stream), () => ({ stream, jobs: [] })).jobs.push(job)
     }
-    const trips = [...groups.values()]
-      .filter(({ stream }) => takes(stream))
-      .map(({ stream, jobs }) => this.#ship(stream, jobs))
+    const taken = [...groups.values()].filter(({ stream }) => takes(stream))
+    const endsAt = clock.monotonic() + PATIENCE_MS
+    let left = await this.#sendUnblocked(taken, rejected)
+    while (left.length > 0 && (await this.#advanceChanges(true)) && hasLock()) {
+      left = await this.#sendUnblocked(left, [])
+      if (clock.monotonic() >= endsAt) break
+    }
+    for (const { stream, jobs } of left) this.#hold(stream, (jobs[0] as RowJob).row, null)
+    return [...groups.values()].map(({ stream }) => stream)
+  }
+
+  /** Sends each group up to its first job that waits for a change. @returns the rest, unless its stream is slow */
+  async #sendUnblocked(
+    groups: readonly Group[],
+    rejected: readonly Verdict[],
+  ): Promise<readonly Group[]> {
+    const { settler, clock } = this.#ports
+    const trips: Trip[] = []
+    const left: Group[] = []
+    for (const { stream, jobs } of groups) {
+      const end = jobs.findIndex(({ row }) => this.#changes.blocks(row))
+      if (end >= 0) left.push({ stream, jobs: jobs.slice(end) })
+      if (end !== 0) trips.push(this.#ship(stream, end < 0 ? jobs : jobs.slice(0, end)))
+    }
     const impatience = new AbortController()
     await Promise.race([
       Promise.all(trips.map(({ shipment }) => shipment.sent)),
@@ -229,17 +276,19 @@ export class Mover {
     if (done.length > 0) this.movedAt = clock.monotonic()
     await settler.settle([...rejected, ...done.flatMap(({ sent }) => (sent as Sent).verdicts)])
     this.#makeRoom()
-    return [...groups.values()].map(({ stream }) => stream)
+    return left.filter(({ stream }) => this.#sidings.get(stream)?.state !== 'sending')
   }
 
-  /** @param rejected gets the rows that are no valid jobs */
+  /** Notes the changes among the rows, and returns the jobs. @param rejected gets the rows that are not valid */
   #jobsOf(rows: readonly Row[], rejected: Verdict[]): readonly RowJob[] {
     const { sender, settler } = this.#ports
     const jobs: RowJob[] = []
     for (const row of rows) {
       if (settler.has(row)) continue
       try {
-        jobs.push(sender.jobOf(row))
+        const found = sender.jobOf(row)
+        if ('change' in found) this.#changes.note(row)
+        else jobs.push(found)
       } catch (error) {
         if (!(error instanceof UsageError)) throw error
         rejected.push(verdictOf(row, error.message))
@@ -337,7 +386,7 @@ export class Mover {
       return
     }
     if (cause === null) return
-    const queue = `queue ${stream.queue.slice(0, NAME_LENGTH_MAX)}`
+    const queue = queueText(stream.queue)
     const place = stream.count === 1 ? queue : `partition ${stream.index} of ${queue}`
     troubles.begin('streams', `rows of ${place} wait for the cluster: ${explain(cause)}`)
   }
@@ -354,19 +403,4 @@ function holdOf({ hold }: Siding): Hold {
 
 function keyOf({ queueHash, index }: Stream): string {
   return index === 0 ? queueHash : `${queueHash} ${index}`
-}
-
-/** The client's own words say that it has given up, whereas the relay tries again. */
-function explain(error: Error): string {
-  if (error instanceof ReplyError && error.reason === 'QUEUE_DELETED')
-    return `${error.message}; restore the queue, create it again, or delete its rows`
-  if (!(error instanceof InDoubtError)) return error.message
-  const last = error.cause instanceof Error ? ` (${error.cause.message})` : ''
-  return `its shard does not answer${last}`
-}
-
-/** Whether a node has given an answer that every relay would get. */
-function isRefusal(error: Error): boolean {
-  const reply = error instanceof ReplyError ? error : error.cause
-  return reply instanceof ReplyError && ['OOM', 'ERR'].includes(reply.code)
 }

@@ -1,10 +1,11 @@
-// Turns the columns of a row into a job, with the checks of the library's `add`.
+// Turns the columns of a row into a job, with the checks of the library's `add`, or into a change of a job.
 
 import { JOB_OPTIONS } from '../base/job-options.ts'
 import { canHavePartitions, PARTITIONS_MAX } from '../base/partitions.ts'
 import type { Ms } from '../base/types.ts'
-import { checkWhole } from '../client/arguments.ts'
+import { checkFlag, checkText, checkWhole } from '../client/arguments.ts'
 import { UsageError } from '../client/errors.ts'
+import type { JobChange } from '../client/jobs/job-change.ts'
 import {
   type Destination,
   JOB_HINTS,
@@ -14,6 +15,7 @@ import {
   withFields,
 } from '../client/jobs/new-job.ts'
 import { JsonText } from '../client/jobs/payload.ts'
+import { checkTenant } from '../client/jobs/tenants.ts'
 import { OptionNames } from '../client/option-names.ts'
 import type { Columns, Row } from './table.ts'
 
@@ -36,8 +38,12 @@ const KEYS = [
     'rememberIdsMs',
     'partitions',
     'hadPartitions',
+    'signal',
+    'remove',
   ],
 ]
+/** A library may state the form of the queue in each row, although a change creates no queue. */
+const CHANGE_KEYS = ['tenant', 'partitions', 'hadPartitions']
 const NAMES = new OptionNames<Record<string, unknown>>(
   'a row',
   Object.fromEntries(KEYS.map(key => [key, true])),
@@ -49,7 +55,12 @@ export type QueueOptions = {
   readonly partitions?: number | undefined
 }
 type RowOptions = Omit<NewJob, 'data'> &
-  QueueOptions & { readonly fields?: Record<string, string>; readonly hadPartitions?: number }
+  QueueOptions & {
+    readonly fields?: Record<string, string>
+    readonly hadPartitions?: number
+    readonly signal?: string
+    readonly remove?: boolean
+  }
 
 export type RowJob = {
   readonly row: Row
@@ -60,6 +71,8 @@ export type RowJob = {
   readonly hadPartitions: number | undefined
 }
 
+export type RowChange = { readonly row: Row; readonly change: JobChange }
+
 /**
  * @param destinationOf checks the name and the options of a queue
  * @throws UsageError
@@ -67,12 +80,18 @@ export type RowJob = {
 export function jobOf(
   row: Row,
   destinationOf: (queue: string, options: QueueOptions) => Destination,
-): RowJob {
+): RowJob | RowChange {
   const { columns } = row
   if (typeof columns === 'string') throw new UsageError(columns)
   const { queue, json, id, order } = columns
-  const { fields, delayMs, rememberIdsMs, partitions, hadPartitions, tenant, ...others } =
-    optionsOf(columns)
+  const { signal, remove = false, ...given } = optionsOf(columns)
+  checkFlag('remove', remove)
+  if (signal !== undefined && remove) throw new UsageError('a row cannot both signal and remove')
+  if (signal !== undefined || remove) {
+    destinationOf(queue, {})
+    return { row, change: changeOf(columns, signal, given) }
+  }
+  const { fields, delayMs, rememberIdsMs, partitions, hadPartitions, tenant, ...others } = given
   for (const count of [partitions, hadPartitions])
     if (count !== undefined) checkPartitions(queue, count)
   const at = arrivalOf(row, columns.at, delayMs)
@@ -97,6 +116,22 @@ export function jobOf(
     partitions,
     hadPartitions,
   }
+}
+
+function changeOf(
+  { queue, json, id, at }: Columns,
+  name: string | undefined,
+  options: RowOptions,
+): JobChange {
+  const unfit =
+    at === null ? Object.keys(options).find(key => !CHANGE_KEYS.includes(key)) : 'run_at'
+  if (unfit !== undefined)
+    throw new UsageError(`a row that signals or removes a job cannot have ${unfit}`)
+  const tenant = options.tenant === '' ? undefined : options.tenant
+  checkText('id', id)
+  checkText('signal', name)
+  checkTenant(tenant)
+  return { queue, id, tenant, signal: name === undefined ? null : { name, json } }
 }
 
 /**

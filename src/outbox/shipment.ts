@@ -5,22 +5,15 @@
 
 import { partitionKeysOf } from '../base/partitions.ts'
 import type { AddingParts } from '../client/client.ts'
-import {
-  AbortedError,
-  RefusedError,
-  ReplyError,
-  SlotcastError,
-  UsageError,
-} from '../client/errors.ts'
+import { AbortedError, SlotcastError } from '../client/errors.ts'
 import type { AddedJob } from '../client/jobs/new-job.ts'
 import type { Add, JobCaller } from '../client/jobs/partitioner.ts'
+import { isRejection } from './refusals.ts'
 import type { RowJob } from './row-job.ts'
 import type { Row, Verdict } from './table.ts'
 
 const REASON_LENGTH_MAX = 1_000
 const FAR = { deadlineMs: 24 * 60 * 60_000 } as const
-/** These reasons concern one row or one queue for good. After any other error, the row waits. */
-const REJECTING = ['ERR', 'WRONGTYPE', 'NOPERM', 'DATALOSS', 'ID_NOT_HIGHER', 'QUEUE_IS_PLAIN']
 
 export type Sent = {
   readonly verdicts: readonly Verdict[]
@@ -161,10 +154,4 @@ export function verdictOf({ position, insertedAt }: Row, why: string | null): Ve
   // A reason may quote megabytes of its row, which a mere slice would keep in memory.
   const reason = why && Buffer.from(why.slice(0, REASON_LENGTH_MAX)).toString()
   return { position, insertedAt, reason }
-}
-
-function isRejection(error: unknown): boolean {
-  if (error instanceof UsageError) return true
-  if (!(error instanceof ReplyError) || error instanceof RefusedError) return false
-  return !error.retryable && REJECTING.includes(error.reason)
 }

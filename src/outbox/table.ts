@@ -45,6 +45,7 @@ const SETTINGS = settingsOf({
 /** This must be the last column, so that the others are computed before it. */
 const COST_MS = `1000 * date_part('epoch', clock_timestamp() - transaction_timestamp())`
 const QUEUE_HASH = 'hashtextextended(queue COLLATE "C", 0)'
+const ID_HASH = 'hashtextextended(id COLLATE "C", 0)'
 
 /** A position alone may name another row later, as after a failover of the database. */
 export type RowKey = {
@@ -269,6 +270,19 @@ export class OutboxTable {
       ORDER BY position LIMIT 1`)
     const [position] = firstOf(results.at(-1))
     return position === undefined ? null : BigInt(position as string)
+  }
+
+  /** The positions of those rows that have an earlier waiting row with their queue and id. @throws DatabaseFailure */
+  async behindOthers(rows: readonly RowKey[]): Promise<ReadonlySet<string>> {
+    const { sql } = this.#name
+    const positions = rows.map(row => row.position)
+    const last = positions.reduce((a, b) => (BigInt(a) > BigInt(b) ? a : b))
+    const results = await this.#run(`SELECT position FROM (
+        SELECT position, min(position) OVER (PARTITION BY ${QUEUE_HASH}, ${ID_HASH}) AS first FROM ${sql}
+        WHERE position <= ${last} AND error IS NULL
+          AND (${ID_HASH} IN (SELECT ${ID_HASH} FROM ${sql} WHERE position = ANY (${positionsOf(rows)}))) IS TRUE
+      ) namesakes WHERE position > first AND ${among('position', positions, 'bigint')}`)
+    return new Set(results.at(-1)?.rows.map(([position]) => position as string))
   }
 
   /** Runs a query in one snapshot with the question for the facts. */

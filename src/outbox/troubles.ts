@@ -12,7 +12,14 @@ const LINES_A_MINUTE_MAX = 60
 /** Each of these is a kind of query, and has trouble from its failure to its next success. */
 const DATABASE_SOURCES = ['lock', 'read', 'survey', 'strays', 'renewal'] as const
 export type DatabaseSource = (typeof DATABASE_SOURCES)[number]
-type Source = DatabaseSource | 'connect' | 'streams' | 'settling' | 'backlog' | 'lock offer'
+type Source =
+  | DatabaseSource
+  | 'connect'
+  | 'streams'
+  | 'changes'
+  | 'settling'
+  | 'backlog'
+  | 'lock offer'
 
 export class Troubles {
   readonly #errors: Counter
@@ -47,7 +54,8 @@ export class Troubles {
     if (!this.#since.has(source)) this.#since.set(source, now)
     for (const [old, { at }] of this.#logged) if (now - at >= REPEAT_MS) this.#logged.delete(old)
     if (this.#logged.has(text)) return
-    if (source === 'streams' && this.#logged.size >= LINES_A_MINUTE_MAX) return
+    const namesQueues = source === 'streams' || source === 'changes'
+    if (namesQueues && this.#logged.size >= LINES_A_MINUTE_MAX) return
     this.#logged.set(text, { source, at: now })
     this.#say(text)
   }

@@ -67,14 +67,28 @@ async function shardIsDown(cluster: LocalCluster) {
     await insert('shards', queue, key, from, from + 10)
   await relay.shows({ jobs_total: 40, active: 1, database_up: 1 })
 
+  // Both ids alone would lead to the partition that is up, so only the table tells that a job is still to come.
+  const [waits, passes] = range(0, 99)
+    .map(n => `job-${n}`)
+    .filter(id => partitionOf(id) === partitionOf(up)) as [string, string]
+  const delayed = '{"delayMs": 3600000}'
+  await database.sql(`INSERT INTO shards (queue, data, id, order_key, options) VALUES
+    ('${name}', '0', '${waits}', '${down}', '${delayed}'), ('${name}', '1', '${waits}', NULL, '{"signal": "go"}'),
+    ('${name}', '0', '${passes}', '${up}', '${delayed}'), ('${name}', '1', '${passes}', NULL, '{"signal": "go"}'),
+    ('${name}', 'null', 'unknown', NULL, '{"remove": true}'), ('${name}', '20', DEFAULT, '${up}', NULL)`)
+  await relay.shows({ jobs_total: 43 })
+  await relay.prints([`signals or removals of queue ${name} wait for the cluster`])
+
   cluster.node(3).start()
   await cluster.awaitReady()
   for (let n = 5_010; n < 5_100; n += 1) await insert('shards', stranded, 'k', n, n + 1)
   await drained(database, 'shards')
   assert.deepEqual(await numbersIn(client, stranded), range(0, 5_100))
   assert.deepEqual(await numbersIn(client, healthy), range(0, 20))
-  assert.deepEqual(await numbersIn(client, keys[partitionOf(up)]), range(0, 20))
+  assert.deepEqual(await numbersIn(client, keys[partitionOf(up)]), range(0, 21))
   assert.deepEqual(await numbersIn(client, keys[partitionOf(down)]), range(0, 5_010))
+  for (const id of [waits, passes])
+    assert.equal(await client.queue(name).signal(id, 'go', 'another value'), 'duplicate')
   await relay.shows({ waiting_queues: 0, rejected_rows: 0, oldest_row_age_seconds: 0 })
 }
 

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SessionResponse } from '../../../src/gen/slotcast/v1/command_service.ts'
 import { JobSender } from '../../../src/outbox/job-sender.ts'
+import { isRejection } from '../../../src/outbox/refusals.ts'
 import { PlayedCluster } from '../client/played-nodes.ts'
 
 const rowOf = id => ({
@@ -69,4 +70,20 @@ for (const [option, value] of Object.entries({ replace: true, tenant: 'acme' }))
       const { verdicts, stop } = await sender.ship(rows.map(row => sender.jobOf(row))).sent
       assert.deepEqual([verdicts, stop.job.row.position, commands], [[], '1', ['PING']])
       assert.match(stop.cause.message, new RegExp(`${option} needs cluster version 16`))
+    }))
+
+for (const options of [{ signal: 'go' }, { remove: true, tenant: 'acme' }])
+  test(`a row with ${JSON.stringify(options)} waits while the cluster is too old for it`, () =>
+    PlayedCluster.run(1, async cluster => {
+      const sender = new JobSender(() => cluster.client({ silenceMs: 60_000 }), null)
+      await sender.connect()
+      cluster.node(1).onCalls = (stream, calls) => {
+        const value = { kind: { $case: 'bulk', value: Buffer.from('PONG') } }
+        const results = calls.map(({ tag }) => ({ tag, outcome: { $case: 'reply', value } }))
+        stream.write(SessionResponse.fromPartial({ results, clusterVersion: 15 }))
+      }
+      const row = rowOf('1')
+      row.columns.options = JSON.stringify(options)
+      const outcome = await sender.change(sender.jobOf(row), new AbortController().signal)
+      assert.deepEqual([outcome.reason, isRejection(outcome)], ['NOT_UPGRADED', false])
     }))
