@@ -10,12 +10,13 @@ import { after, afterEach, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from 'ioredis'
 import { askAt } from '../chaos/connection.ts'
-import { fullTest, variants } from '../support/full.ts'
+import { fullTest, IS_FULL, variants } from '../support/full.ts'
 import { POSTGRES } from '../support/redis-servers.ts'
 import { eventually, until } from '../support/until.ts'
 import { startDatabase } from './database.ts'
 import { composeCommand, noEngine, ROOT, runDocker } from './engine.ts'
 import { assertNoExit } from './exits.ts'
+import { Imports } from './imports.ts'
 import { jobsIn, startApplications } from './job-applications.ts'
 import { pasteReadme, readmeBlock } from './readme-block.ts'
 import { missingLanguage, SharedTopics } from './shared-topics.ts'
@@ -256,6 +257,32 @@ test(
     )
     assert.equal(containersOf('worker').length, 2)
     assertNoExit(containersOf('(producer|worker)'))
+  },
+)
+
+test(
+  'each import gives one whole report while primaries and workers are killed and slots move',
+  patience,
+  async t => {
+    const [rounds, importsPerRound] = IS_FULL ? [10, 20] : [2, 5]
+    await allReady()
+    const nodes = containersOf('node')
+    await using imports = await Imports.start()
+    for (let round = 0; round < rounds; round += 1) {
+      assertNoExit(nodes)
+      await imports.begin(importsPerRound)
+      const primary = await imports.primaryOf(round)
+      const node = nodes[primary - 1] as string
+      const moved = await imports.move(round, primary)
+      imports.killWorker()
+      await runDocker('kill', node)
+      imports.noteFault()
+      await moved().finally(() => runDocker('start', node))
+      await allReady()
+      // At once, since the runner takes a long silence for a hang.
+      console.log(`round ${round + 1}: killed ${node}; ${imports.progress}`)
+    }
+    t.diagnostic(await imports.judge())
   },
 )
 
