@@ -12,9 +12,7 @@ export const client = await connect(SLOTCAST_ADDRESS, { lazy: true })
 export const imports = client.queue<null>('imports')
 
 /** A part names the lines `first` to `last` of an import, and its result is the sum of their amounts. */
-export const parts = client.queue<{ id: string; first: number; last: number }, number>(
-  'import-parts',
-)
+export const parts = client.queue<{ id: string; first: number; last: number }>('import-parts')
 
 /** Chooses the row of an import that has not ended. */
 export const UNFINISHED = `tenant = $1 AND id = $2 AND state IN ('open', 'failed')`

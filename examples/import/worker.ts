@@ -23,7 +23,7 @@ async function runImport(job: Job<null>): Promise<void> {
     }))
   })
 
-  const sums = await job.children('parts', parts, ranges).catch(async error => {
+  const sums = await job.children<number>('parts', parts, ranges).catch(async error => {
     if (error instanceof ChildrenFailed) await record('failed', error.message)
     throw error // The import is then dead, and its retry repeats only the parts that have failed.
   })

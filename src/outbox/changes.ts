@@ -151,9 +151,9 @@ export class Changes {
     await Promise.all([...this.#calls.values()].map(({ ended }) => ended))
     await this.#collect()
     if (!forgets) return
-    for (const all of [this.#jobs, this.#settled, this.#failed]) all.clear()
-    this.#size = 0
-    this.#ports.troubles.end('changes')
+    // The settler still remembers its rows, so no read would note those again.
+    for (const change of [...this.#jobs.values()].flat())
+      if (change.state !== 'settled') this.#forget(change)
   }
 
   /** Those that have been due for longest come first, and new ones before all. */
@@ -268,7 +268,6 @@ export class Changes {
     }
     await settler.settle(verdicts)
     for (const change of this.#settled) if (!settler.has(change.row)) this.#forget(change)
-    if (this.#failed.size === 0) troubles.end('changes', 'signals and removals go on')
   }
 
   #forget(change: Change): void {
@@ -277,6 +276,7 @@ export class Changes {
     if (line.length === 0) this.#jobs.delete(change.job)
     this.#settled.delete(change)
     this.#failed.delete(change)
+    if (this.#failed.size === 0) this.#ports.troubles.end('changes', 'signals and removals go on')
     this.#size -= 1
     this.#lookAt = 0
   }

@@ -212,13 +212,17 @@ export class Mover {
     const rows = await table.fetch(due.map(siding => holdOf(siding).row))
     if (!hasLock()) return
     const jobs = new Map(this.#jobsOf(rows, []).map(job => [job.row.position, job]))
+    const isBehindIdle = due.length > 0 && this.#sidings.behindFilter.hashes.length === 0
     for (const { stream, hold } of due) {
       const job = jobs.get((hold as Hold).row.position)
       // Somebody may have deleted or changed the row.
-      const isGone = job === undefined || keyOf(this.#sidings.streamOf(job)) !== keyOf(stream)
-      // A change may wait for a row of this stream that has committed late.
-      if (isGone || this.#changes.blocks(job.row)) this.#setBehind(stream)
-      else {
+      if (job === undefined || keyOf(this.#sidings.streamOf(job)) !== keyOf(stream))
+        this.#setBehind(stream)
+      else if (this.#changes.blocks(job.row)) {
+        // The change may wait for a row of this stream that has committed late. Looking must not rewind other streams.
+        if (isBehindIdle) this.#setBehind(stream)
+        else this.#hold(stream, job.row, null)
+      } else {
         this.#sidings.set(stream, 'sending', hold)
         this.#ship(stream, [job])
       }

@@ -26,7 +26,7 @@ async function open(table: string, options = {}) {
   const [db, locker] = [await database.connect(), await database.connect()]
   return {
     db,
-    queue: client.queue<unknown, unknown>(table, options),
+    queue: client.queue(table, options),
     start: () => startRelay(database.url, cluster.seeds, table),
     /** The lock keeps a relay between sending a row and deleting it. */
     lock: (where: string) => locker.query(`BEGIN; SELECT FROM ${table} WHERE ${where} FOR UPDATE`),

@@ -206,7 +206,7 @@ class World {
 
   constructor(seed, hasChanges) {
     this.hasChanges = hasChanges
-    this.random = new Prng(seed)
+    this.random = new Prng(`${seed}`)
     this.load = this.pick([0.1, 0.2, 0.5])
   }
 
