@@ -15,6 +15,7 @@ const USAGE = `Usage: npm run sim -- [options]
   --no-slots refuse|forward every seed is a cluster without slots, whose followers do that with writes
   --extents                 every seed has streams with tiny extents
   --queues                  the seeds are those of the model of the queue API (queue-model/run.ts)
+  --journals                like --queues, but only the half with steps, signals and children
   --workers N               processes for --seeds and --planted
   --stop                    ends at the first failure
 
@@ -33,6 +34,7 @@ const { values } = parseArgs({
     operator: { type: 'boolean', default: false },
     extents: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
+    journals: { type: 'boolean', default: false },
     'no-slots': { type: 'string' },
     stop: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
@@ -53,6 +55,7 @@ const flags = [
   ...(values.operator ? ['--operator'] : []),
   ...(values.extents ? ['--extents'] : []),
   ...(values.queues ? ['--queues'] : []),
+  ...(values.journals ? ['--journals'] : []),
   ...(noSlots === undefined ? [] : ['--no-slots', noSlots]),
 ]
 
@@ -84,7 +87,9 @@ async function main(): Promise<number> {
 }
 
 /** The product is loaded late, so that a bug can be planted first. */
-function importRun() {
+async function importRun() {
+  if (values.journals)
+    return { runSeed: (await import('./queue-model/journals/run.ts')).runJournals }
   return values.queues ? import('./queue-model/run.ts') : import('./run.ts')
 }
 

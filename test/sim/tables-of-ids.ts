@@ -1,5 +1,7 @@
-// Makes the tables of ids small in most seeds, and counts what happens to them.
+// Makes the tables of ids and of cells small in most seeds, and counts what happens to them.
 
+import { cellLimits } from '../../src/machine/stream/journal/cell-table.ts'
+import { hashLimits } from '../../src/machine/stream/journal/journal.ts'
 import { useSmallTables } from '../support/small-tables.ts'
 import type { Cluster } from './cluster.ts'
 import { Prng } from './prng.ts'
@@ -8,12 +10,20 @@ import { Prng } from './prng.ts'
 export function sizeTablesFor(seed: number): () => void {
   const prng = new Prng(`tables ${seed}`)
   if (prng.chance(0.2)) return () => {}
-  return useSmallTables({
+  const undo = useSmallTables({
     hashes: prng.pick([4, 64, 64]),
     records: prng.pick([8, 32, 256]),
     // Only whole blocks go into extents.
     blockRecords: prng.pick([2, 5, 128]),
   })
+  const [{ hashes }, { orphansMin }] = [hashLimits, cellLimits]
+  hashLimits.hashes = prng.pick([1, 3, hashes])
+  cellLimits.orphansMin = prng.pick([1, 8, orphansMin])
+  return () => {
+    undo()
+    hashLimits.hashes = hashes
+    cellLimits.orphansMin = orphansMin
+  }
 }
 
 /** Looks at one replica of each table. @returns what has happened to each, in words for a run's counts */
