@@ -7,6 +7,7 @@ import { isError } from '../../src/machine/command.ts'
 import { tableKeyOf } from '../../src/machine/stream/jobs/table/table-key.ts'
 import type { Cluster } from './cluster.ts'
 import { callJobs, done, RELEASED, SimWorker } from './job-callers.ts'
+import { JournalLoad } from './job-journal-load.ts'
 import type { Prng } from './prng.ts'
 import { factsOfTables } from './tables-of-ids.ts'
 
@@ -41,6 +42,7 @@ export class JobServiceLoad {
   readonly #queues = ['urgent', 'mail']
   /** Every node fences acks from the start. */
   readonly #isFenced: boolean
+  readonly #journals: JournalLoad
   #names = 0
   #isStopped = false
   #isOver = false
@@ -50,6 +52,8 @@ export class JobServiceLoad {
     this.#prng = prng
     this.#violations = violations
     this.#isFenced = cluster.map.level >= FENCE_LEVEL
+    const ask = this.#ask.bind(this)
+    this.#journals = new JournalLoad(cluster, prng.fork('journals'), violations, ask)
   }
 
   readonly #anyNode = () => this.#prng.pick(this.#cluster.nodes)
@@ -65,6 +69,7 @@ export class JobServiceLoad {
   start(): void {
     for (const place of [0, 1]) this.#startWorker(place)
     this.#produce()
+    this.#journals.start()
     const settings = { groups: ['search'] }
     const request = { queue: PARTITIONED, partitions: this.#prng.between(1, 6), settings }
     this.#ask('configure', request, () => {
@@ -131,16 +136,16 @@ export class JobServiceLoad {
     return done(token)
   }
 
-  /** Repeats the call at other nodes until `take` accepts its outcome. */
-  #ask(method: string, request, take): void {
+  /** Repeats the call at other nodes until `take` accepts its outcome, or `takesError` its error. */
+  #ask(method: string, request, take, takesError = _error => false): void {
     const { scheduler } = this.#cluster
     const node = this.#anyNode()
-    const again = () => this.#ask(method, request, take)
+    const again = () => this.#ask(method, request, take, takesError)
     const timer = this.#after(this.#cluster.front(node) ? ANSWER_US : SECOND / 10, again)
     callJobs(this.#cluster, node, method, request, outcome => {
       if (timer.run === null) return
       scheduler.cancel(timer)
-      if (isError(outcome) || !take(outcome)) this.#after(SECOND / 2, again)
+      if (!(isError(outcome) ? takesError(outcome) : take(outcome))) this.#after(SECOND / 2, again)
     })
   }
 
@@ -224,6 +229,7 @@ export class JobServiceLoad {
   /** Lets the workers finish, and judges. */
   end(): void {
     this.#isStopped = true
+    this.#journals.stop()
     const { scheduler, knobs } = this.#cluster
     // What was stamped before the clocks went back may be an hour late, and a jump makes shards forget producers.
     const clocksJump = knobs.faults.has('clock-jump')
@@ -241,6 +247,7 @@ export class JobServiceLoad {
       if (job.entries.size > 1 && (job.id || !clocksJump))
         this.#violations.push(`job ${job.data} was added twice`)
     }
+    this.#journals.end()
     for (const fact of factsOfTables(this.#cluster, this.#queues.map(tableKeyOf)))
       this.#cluster.invariants.counts.add(fact)
     this.#isOver = true

@@ -10,6 +10,7 @@ import { batchBugs } from './planted-batches.ts'
 import type { Planted } from './planted-bug.ts'
 import { deliveryBugs } from './planted-delivery.ts'
 import { extentBugs } from './planted-extents.ts'
+import { journalBugs } from './planted-journals.ts'
 import { loadBugs } from './planted-load.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
@@ -572,6 +573,7 @@ export const PLANTED: readonly Planted[] = [
   ...memberBugs,
   ...deliveryBugs,
   ...queueBugs,
+  ...journalBugs,
   ...batchBugs,
   ...scriptBugs,
   ...loadBugs,

@@ -72,10 +72,12 @@ export function mayBeGone(history: FlowHistory, flow: Flow, at: number): boolean
   if (calls.some(({ begin, result, tries }) => begin <= at && (result !== false || tries > 1)))
     return true
   if (parent === null) return false
-  // A jump of the clocks may end the record of a child while its letter is still under way.
-  const isForgotten = ({ outcome, end }: Run): boolean =>
-    outcome === 'done' &&
-    timeline.wall(Math.min(at, settledAt(timeline, end))) - timeline.wall(end - SETTLE_MS) >= DAY_MS
+  // The record of a child that is done lasts a day. Its letter may be under way when the clocks jump, or may come when
+  // the parent has taken an earlier death as the outcome.
+  const isForgotten = ({ outcome, end }: Run): boolean => {
+    const until = mayBeRevived(history, flow, end) ? at : Math.min(at, settledAt(timeline, end))
+    return outcome === 'done' && timeline.wall(until) - timeline.wall(end - SETTLE_MS) >= DAY_MS
+  }
   return (
     flow.runs.some(isForgotten) ||
     parent.item.asks.some(ask => mayBeDue(timeline, ask, at)) ||

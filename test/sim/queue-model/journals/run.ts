@@ -22,7 +22,7 @@ import { LONGEST_MS, QUEUES } from './plans.ts'
 import { FlowServices } from './services.ts'
 
 const RULES = [checkCells, checkChildren, checkParking]
-const ROUND_JOBS_MAX = 4
+const ROUND_JOBS_MAX = 2
 /** The drain gives up after so many rounds in which no handler has got further. */
 const IDLE_ROUNDS_MAX = 8
 const DRAIN_ROUNDS_MAX = 200
@@ -184,7 +184,7 @@ class JournalRun {
         throw new Broken('', { at: stage.timeline.now, rule, text: rest.join(', ') })
       }
       if (idle % 2 === 1) stage.jump(idle === 1 ? 3_660_000 : LONGEST_MS)
-      stage.scenario.pass(idle < 4 ? 100 : 1_500)
+      stage.scenario.pass(idle < 4 ? 250 : 1_500)
       idle = this.#progress > before ? 0 : idle + 1
     }
   }

@@ -14,7 +14,7 @@ const WORKERS_MAX = 4
 
 /** Each step, the share of the seeds that have it, and its weight in those. */
 const STEP_TABLE = [
-  ['add', 1, 3],
+  ['add', 1, 1.2],
   ['startWorker', 1, 3],
   ['crashWorker', 0.5, 0.7],
   ['reconnectWorker', 0.5, 1],
