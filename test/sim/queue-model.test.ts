@@ -35,6 +35,11 @@ const MUST_HAPPEN = [
   ],
   ...['configureTenant', 'jobs in backlogs', 'jobs that overtake another tenant', 'rates'],
   'starts that reach a limit of running jobs',
+  ...['steps replayed', 'late results of steps', 'deadlines reached', 'signals returned'],
+  ...['accepted', 'duplicate', 'late'].map(how => `signals ${how}`),
+  ...['done', 'dead', 'removed', 'lost', 'timeout', 'recalled'].map(how => `children ${how}`),
+  ...['grandchildren recalled', 'retries of failed children', 'parked jobs seen', 'letters seen'],
+  ...['outages while children were added', 'restores of all queues', 'restores of one queue'],
   // These are too rare for a few seeds.
   ...(IS_FULL
     ? [

@@ -16,6 +16,7 @@ import { delays } from './workloads/delays.ts'
 import { extents } from './workloads/extents.ts'
 import { histories } from './workloads/histories.ts'
 import { jobs } from './workloads/jobs.ts'
+import { journals } from './workloads/journals.ts'
 import { lateOutcomes } from './workloads/late-outcomes.ts'
 import { moves } from './workloads/moves.ts'
 import { pubsub } from './workloads/pubsub.ts'
@@ -31,6 +32,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
   batches,
   jobs,
   tenants,
+  journals,
   lateOutcomes,
   pubsub,
   histories,

@@ -57,13 +57,22 @@ function* flawsOf(history: FlowHistory, flow: Flow, act: Act): Generator<[string
     yield ['a parent looks for its children each hour', `has not run since ${last.text}`]
 }
 
+/** Under a fault, only the record of a job tells whether an outcome has counted. */
+function doneAt(history: FlowHistory, flow: Flow, id: string): number {
+  const { timeline } = history
+  const record = actsOf(flow, 'get')
+    .map(act => (act.id === id ? (act.call.result as JobInfo | null) : null))
+    .find(job => job?.state === 'done')
+  if (record) return laterBy(timeline, 0, record.endedAt - timeline.wall(0))
+  return finishOf(history, flow, id)?.confirmedAt ?? Infinity
+}
+
 /** When each child of the cell was certainly done, and its letter written. */
 function reportsOf(history: FlowHistory, flow: Flow, { name, children }: CellInfo): number[] {
   // A cell that has failed takes no letter until its parent asks for it again.
   const takesLetters = !mayBeRetried(history, flow, Infinity)
   return (itemOf(flow, name) as Item).children.map((child, i) => {
-    const finish = takesLetters ? finishOf(history, child, `${children?.idPrefix}${i}`) : undefined
-    const at = finish?.confirmedAt ?? Infinity
+    const at = takesLetters ? doneAt(history, child, `${children?.idPrefix}${i}`) : Infinity
     return mayBeGone(history, child, settledAt(history.timeline, at)) ? Infinity : at
   })
 }

@@ -13,6 +13,7 @@ import type { RunOptions, RunResult } from '../../run.ts'
 import { DAY_MS, FRAME_MS } from '../history.ts'
 import { SlotMover } from '../slot-mover.ts'
 import { Broken, JUMPS_MS, perform, type Stage, SWEEP_MS } from '../stage.ts'
+import { Backup } from './backup.ts'
 import { checkCells } from './cell-rules.ts'
 import { checkChildren } from './children-rules.ts'
 import { SETTLE_MS } from './fates.ts'
@@ -54,7 +55,11 @@ class JournalRun {
     const [stage, services] = [this.#stage, this.#services]
     for (const queue of QUEUES) services.setUp(queue)
     stage.awaitAnswers()
-    for (let left = stage.prng.between(3, 4); left > 0; left -= 1) this.#round()
+    this.#round()
+    const backup = stage.prng.chance(0.25) ? this.#backUp() : null
+    this.#round()
+    if (backup !== null) this.#restore(backup)
+    for (let left = stage.prng.between(1, 2); left > 0; left -= 1) this.#round()
     this.#audit()
     this.#drain()
     this.#judge()
@@ -67,12 +72,13 @@ class JournalRun {
     const act = (steps: number, meanMs: number): void => this.#act(steps, meanMs)
     if (services.running.length === 0 || prng.chance(0.3)) services.startAny()
     for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1) services.add()
-    if (scenario.cluster.nodes.length > 1 && prng.chance(0.5)) {
+    const hasFault = scenario.cluster.nodes.length > 1 && prng.chance(0.5)
+    if (hasFault) {
       act(prng.between(0, 6), 3)
       stage.underFault(services.keys, act)
     } else act(prng.between(10, 30), prng.pick([3, 20, 50]))
     if (services.theme === 'outages' && services.hasBroken) this.#outage()
-    else if (prng.chance(0.3)) this.#audit()
+    else if (prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
     if (prng.chance(0.3)) stage.jump(prng.pick(JUMPS_MS))
   }
 
@@ -98,6 +104,44 @@ class JournalRun {
     this.#stage.scenario.pass(SETTLE_MS)
     this.#stage.jump(DAY_MS + 60_000)
     this.#stage.timeline.count('outages while children were added')
+  }
+
+  /** Ends all work but that of the nodes themselves. */
+  #halt(): void {
+    const { scenario } = this.#stage
+    this.#stopWorkers()
+    this.#stage.awaitAnswers()
+    scenario.until('all slots have moved', () => this.#mover.isIdle)
+    scenario.pass(FRAME_MS)
+  }
+
+  #backUp(): Backup {
+    this.#halt()
+    return new Backup(this.#stage)
+  }
+
+  /** Deletes queues and restores them. If these are all, the rules go on as if nothing had happened since the backup. */
+  #restore(backup: Backup): void {
+    const [stage, services, history] = [this.#stage, this.#services, this.#history]
+    const { prng, timeline } = stage
+    const queues = prng.chance(0.6) ? QUEUES : [prng.pick(QUEUES)]
+    this.#halt()
+    this.#judge()
+    for (const queue of queues) services.call(queue, 'delete', {})
+    stage.awaitAnswers()
+    const span = { begin: backup.takenAt, end: Infinity }
+    timeline.faults.push(span)
+    if (queues === QUEUES) history.rewind(backup.takenAt)
+    else history.isMixed = true
+    if (prng.chance(0.5)) {
+      services.startAny()
+      stage.scenario.pass(FRAME_MS)
+    }
+    backup.restore(queues)
+    stage.scenario.pass(FRAME_MS)
+    span.end = timeline.now
+    stage.caller.endDoubts()
+    timeline.count(history.isMixed ? 'restores of one queue' : 'restores of all queues')
   }
 
   #audit(): void {

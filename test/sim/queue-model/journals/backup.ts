@@ -1,0 +1,64 @@
+// A copy of all keys at one moment, which goes back into the running cluster in the order and form of a restore.
+
+import { withJournals } from '../../../../src/backup/restore/past-journals.ts'
+import { pastKeys } from '../../../../src/backup/restore/past-keys.ts'
+import { SLOT_COUNT, slotOfKey } from '../../../../src/base/slot.ts'
+import { framesOf, sentOf } from '../../../unit/machine/load/loading-shard.ts'
+import { restored, snapshotBytes } from '../../../unit/machine/run.ts'
+import { RedisClient } from '../../redis-client.ts'
+import type { Stage } from '../stage.ts'
+
+const ALL_SLOTS = [{ first: 0, last: SLOT_COUNT - 1 }]
+
+export class Backup {
+  readonly takenAt: number
+  readonly #stage: Stage
+  readonly #keys: { readonly key: string; readonly frames: Buffer }[] = []
+
+  /** No slot may be moving. */
+  constructor(stage: Stage) {
+    const { scenario, timeline } = stage
+    const replicas = scenario.cluster.machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
+    const filter = { time: timeline.wall(timeline.now), patterns: null }
+    this.#stage = stage
+    this.takenAt = timeline.now
+    timeline.tell('', 'a backup is taken')
+    for (const { machine } of replicas.filter(({ shard, isLeader }) => shard > 0 && isLeader))
+      for (const past of pastKeys(restored(snapshotBytes(machine)), ALL_SLOTS, filter)) {
+        const { key, value, expiry } = past.record
+        const { type, parts } = sentOf(withJournals(value, past.journals))
+        const frames = framesOf(writer => {
+          writer.key(0, Buffer.from(key), `stored ${type}`, expiry, 'join')
+          for (const part of parts) writer.part(part)
+          writer.endKey()
+        })
+        this.#keys.push({ key, frames })
+      }
+  }
+
+  /** Sends one key at a time, so that workers meet each state in between. No slot may be moving. */
+  restore(queues: readonly string[]): void {
+    const { scenario, timeline, caller, prng } = this.#stage
+    const client = new RedisClient(scenario, caller.anyNode())
+    const load = (...words: (string | Buffer)[]): unknown => {
+      const reply = client.ask(['SLOTCAST', 'LOAD', ...words] as string[])
+      if (typeof reply === 'string' && reply.startsWith('-')) throw new Error(reply)
+      return reply
+    }
+    const fieldOf = (reply: unknown, name: string): unknown =>
+      (reply as unknown[])[(reply as unknown[]).indexOf(name) + 1]
+    const begun = fieldOf(load('BEGIN', 'restore-model', 'SHARED'), 'load')
+    const [id, attempt] = [`${fieldOf(begun, 'id')}`, `${fieldOf(begun, 'attempt')}`]
+    const puts = new Map<number, number>()
+    for (const { key, frames } of this.#keys) {
+      if (!queues.includes(key.replace('{', '').charAt(0))) continue
+      const shard = scenario.cluster.map.ownerOf(slotOfKey(key))
+      puts.set(shard, (puts.get(shard) ?? 0) + 1)
+      timeline.tell('', `${key} is restored`)
+      load('PUT', id, attempt, `${shard}`, `${puts.get(shard)}`, frames)
+      scenario.pass(prng.pick([0.01, 0.01, 20]))
+    }
+    load('END', id)
+    client.leave()
+  }
+}
