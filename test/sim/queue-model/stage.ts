@@ -142,10 +142,13 @@ export class Stage {
     this.scenario.pass(0.01)
   }
 
-  /** @param keys the fault mostly strikes the leader of one of them */
+  /**
+   * @param keys the fault mostly strikes the leader of one of them
+   * @param act  is called before the fault, and then with its node
+   */
   underFault(
     keys: readonly string[],
-    act: (steps: number, meanMs: number) => void,
+    act: (steps: number, meanMs: number, struck?: number) => void,
     calmMs = THAW_MS,
   ): void {
     const { scenario, timeline, prng, caller } = this
@@ -157,7 +160,7 @@ export class Stage {
     act(prng.between(1, 5), 1)
     timeline.tell('', `fault: ${name} n${node}`)
     const heal = FAULTS[name](scenario, node)
-    act(prng.between(8, 20), prng.pick([30, 100]))
+    act(prng.between(8, 20), prng.pick([30, 100]), node)
     timeline.tell('', `n${node} is back`)
     if (name !== 'kill') timeline.thaws.push({ begin: timeline.now, end: timeline.now + THAW_MS })
     heal()

@@ -9,6 +9,7 @@ import { RedisClient } from '../../redis-client.ts'
 import type { Stage } from '../stage.ts'
 
 const ALL_SLOTS = [{ first: 0, last: SLOT_COUNT - 1 }]
+const RESTORE_MS_MAX = 10_000
 
 export class Backup {
   readonly takenAt: number
@@ -39,15 +40,20 @@ export class Backup {
   /** Sends one key at a time, so that workers meet each state in between. No slot may be moving. */
   restore(queues: readonly string[]): void {
     const { scenario, timeline, caller, prng } = this.#stage
-    const client = new RedisClient(scenario, caller.anyNode())
-    const load = (...words: (string | Buffer)[]): unknown => {
+    const deadline = timeline.now + RESTORE_MS_MAX
+    const load = (node: number, ...words: (string | Buffer)[]): unknown => {
+      const client = new RedisClient(scenario, node)
       const reply = client.ask(['SLOTCAST', 'LOAD', ...words] as string[])
-      if (typeof reply === 'string' && reply.startsWith('-')) throw new Error(reply)
-      return reply
+      client.leave()
+      if (typeof reply !== 'string' || !reply.startsWith('-')) return reply
+      // A shard begins a load a moment after the cluster has.
+      if (!reply.startsWith('-TRYAGAIN') || timeline.now > deadline) throw new Error(reply)
+      scenario.pass(50)
+      return load(node, ...words)
     }
     const fieldOf = (reply: unknown, name: string): unknown =>
       (reply as unknown[])[(reply as unknown[]).indexOf(name) + 1]
-    const begun = fieldOf(load('BEGIN', 'restore-model', 'SHARED'), 'load')
+    const begun = fieldOf(load(caller.anyNode(), 'BEGIN', 'restore-model', 'SHARED'), 'load')
     const [id, attempt] = [`${fieldOf(begun, 'id')}`, `${fieldOf(begun, 'attempt')}`]
     const puts = new Map<number, number>()
     for (const { key, frames } of this.#keys) {
@@ -55,10 +61,9 @@ export class Backup {
       const shard = scenario.cluster.map.ownerOf(slotOfKey(key))
       puts.set(shard, (puts.get(shard) ?? 0) + 1)
       timeline.tell('', `${key} is restored`)
-      load('PUT', id, attempt, `${shard}`, `${puts.get(shard)}`, frames)
+      load(scenario.leader(key), 'PUT', id, attempt, `${shard}`, `${puts.get(shard)}`, frames)
       scenario.pass(prng.pick([0.01, 0.01, 20]))
     }
-    load('END', id)
-    client.leave()
+    load(caller.anyNode(), 'END', id)
   }
 }

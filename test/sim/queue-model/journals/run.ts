@@ -8,6 +8,7 @@
 
 import type { QueueDescription } from '../../../../src/broker/jobs/job-service.ts'
 import type { JobInfo } from '../../../../src/broker/jobs/replies.ts'
+import { kill } from '../../pop-faults.ts'
 import { Prng } from '../../prng.ts'
 import type { RunOptions, RunResult } from '../../run.ts'
 import { DAY_MS, FRAME_MS } from '../history.ts'
@@ -69,7 +70,10 @@ class JournalRun {
   #round(): void {
     const [stage, services] = [this.#stage, this.#services]
     const { prng, scenario } = stage
-    const act = (steps: number, meanMs: number): void => this.#act(steps, meanMs)
+    const act = (steps: number, meanMs: number, struck?: number): void => {
+      if (struck !== undefined && prng.chance(0.4)) this.#restartOther(struck)
+      this.#act(steps, meanMs)
+    }
     if (services.running.length === 0 || prng.chance(0.3)) services.startAny()
     for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1) services.add()
     const hasFault = scenario.cluster.nodes.length > 1 && prng.chance(0.5)
@@ -91,6 +95,24 @@ class JournalRun {
       this.#mover.step()
       scenario.pass(0.01 + prng.exponential(meanMs))
     }
+  }
+
+  /** Kills a second node, if possible one whose letters wait for the first. Only the log has them afterwards. */
+  #restartOther(struck: number): void {
+    const { scenario, prng, timeline } = this.#stage
+    const { cluster } = scenario
+    const others = cluster.nodes.filter(node => node !== struck)
+    const { keys } = this.#services
+    const isSending = (node: number): boolean =>
+      [...(cluster.machine(node).node?.replicas() ?? [])].some(
+        ({ isLeader, machine }) =>
+          isLeader && keys.some(key => machine.keyspace?.inspect(key)?.queue?.letters?.size),
+      )
+    for (let left = 20; left > 0 && !others.some(isSending); left -= 1) this.#act(1, 15)
+    const node = others.find(isSending) ?? prng.pick(others)
+    scenario.pass(prng.pick([1, 20, 20]))
+    timeline.tell('', `n${node} restarts`)
+    kill(scenario, node)()
   }
 
   #stopWorkers(): void {
