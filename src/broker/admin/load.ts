@@ -194,7 +194,7 @@ function streamOf({ keyspace }: MachinePort, database: number, key: string): Rep
   const stream = state?.inspect(key)
   if (stream?.type !== 'stream') return NULL
   const facts = joinFactsOf(stream)
-  const tables = [tableKeyOf(key), cellsKeyOf(key)].map(table => state?.inspect(table ?? key))
+  const tables = [tableKeyOf(key), cellsKeyOf(key)].map(each => state?.inspect(each ?? key))
   const isDamaged = [stream, ...tables].some(
     each => each?.type === 'stream' && [...each.runs.stored()].some(({ extent }) => extent.isLost),
   )

@@ -5,6 +5,7 @@ import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue } from '../../../api/schemas/jobs.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { AddedJob } from '../../../broker/jobs/adding.ts'
+import { reasonOf } from '../../../broker/jobs/commands.ts'
 import type {
   JobList,
   OfJob,
@@ -16,6 +17,7 @@ import type { JobInfo } from '../../../broker/jobs/replies.ts'
 import { COUNTING_MS, type TenantList } from '../../../broker/jobs/tenant-list.ts'
 import { isError } from '../../../machine/command.ts'
 import type { QueueSettings } from '../../../machine/stream/jobs/queue-settings.ts'
+import type { SignalOutcome } from '../../../machine/stream/journal/signals.ts'
 import { VALUE_BYTES_SHOWN } from './batches.ts'
 import type { Commands } from './commands.ts'
 import { CommandFault, HttpFault } from './faults.ts'
@@ -71,6 +73,16 @@ function jobOf(job: JobInfo | null, bytesMax = Number.POSITIVE_INFINITY): Job {
     runningMs: runningMsOf(job.startedAt, job.endedAt),
     schedule: job.schedule || null,
     rule: job.rule || null,
+    waitsFor: job.waitsFor || null,
+    cells: job.cells.map(({ value, startedAt, dueAt, endedAt, children, ...same }) => ({
+      ...same,
+      value: json(value),
+      startedAt: startedAt || null,
+      dueAt: dueAt || null,
+      endedAt: endedAt || null,
+      children: children ?? null,
+    })),
+    parent: job.parent ?? null,
   }
 }
 
@@ -277,6 +289,17 @@ export const jobHandlers = {
       jobs.retry(caller, namedJob(call), done),
     ),
   }),
+
+  async signalJob({ commands, params, query, body: { name: signal, value = 'true' } }) {
+    const request = { ...namedJob({ params, query }), signal, value: Buffer.from(value) }
+    const outcome = await commands
+      .changeJobs<SignalOutcome>((jobs, caller, done) => jobs.signal(caller, request, done))
+      .catch(error => {
+        const isUnknown = error instanceof CommandFault && reasonOf(error.reply) === 'NO_SUCH_JOB'
+        throw isUnknown ? new HttpFault(404, error.reply.text) : error
+      })
+    return { outcome }
+  },
 
   removeJob: async call => ({
     removed: await call.commands.changeJobs<boolean>((jobs, caller, done) =>
