@@ -3,9 +3,9 @@
 // The node opens the cell, adds the children, and seals it. Whenever the handler asks again before they have all
 // ended, it looks up those that have not reported. So it finishes what a crash has left undone, and finds lost ones.
 
-import type { Ms } from '../../../base/types.ts'
 import { crc32 } from '@node-rs/crc32'
 import { limits } from '../../../base/limits.ts'
+import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, fail, type Reply, ZERO } from '../../../machine/replies/reply.ts'
 import type { ChildrenPhase } from '../../../machine/stream/journal/commands/cell-reply.ts'
@@ -129,12 +129,12 @@ export class ChildrenCall {
       const waitsForItself = queue === call.link.name && jobs.some(job => job.order === order)
       if (state !== 'empty' && state !== 'waiting') this.#conclude(cellIn(items))
       else if (state === 'empty' && order !== '' && waitsForItself) call.end(permanent(ownOrder))
-      else this.#locate(layout => this.#open(layout))
+      else this.#checkRights(() => this.#open())
     })
   }
 
   /** The rights are checked before anything is stored, also those that only a later outcome or removal uses. */
-  #locate(next: (layout: Layout) => void): void {
+  #checkRights(next: () => void): void {
     const commands = this.#commands
     const { queue, partitions } = this.#request
     const check = (layout: Layout): void => {
@@ -144,7 +144,7 @@ export class ChildrenCall {
       const denied = keys.find(key => !commands.ports.allows(commands.caller, wordsOf(key)))
       const denial =
         denied === undefined ? null : commands.ports.denial(commands.caller, wordsOf(denied))
-      if (denial === null) next(layout)
+      if (denial === null) next()
       else
         this.#fail(
           fail(
@@ -163,7 +163,7 @@ export class ChildrenCall {
     )
   }
 
-  #open(layout: Layout): void {
+  #open(): void {
     const { queue, jobs, timeoutMs } = this.#request
     const token = Buffer.from(this.#commands.ports.random.bytes(TOKEN_BYTES)).toString('hex')
     const digest = this.#digest()
@@ -174,19 +174,12 @@ export class ChildrenCall {
       if (cell.state !== 'waiting' || cell.phase === 'hold') this.#conclude(cell)
       else if (cell.token === token) this.#add(cell, [...jobs.keys()])
       else if (cell.phase === 'add' && !isSame) this.#call.end(permanent(listChanged))
-      else if (cell.queue === queue) this.#lookUp(cell, layout, isSame)
-      // The handler names another queue by now, and its children are still in the earlier one.
-      else
-        new Locator(this.#commands, cell.queue).using<null>(
-          own => this.#lookUp(cell, own, false),
-          error => error && this.#fail(error),
-          true,
-        )
+      else this.#lookUp(cell, isSame)
     })
   }
 
   /** @param isSame the handler's list is the one of the cell */
-  #lookUp(cell: OpenCell, layout: Layout, isSame: boolean): void {
+  #lookUp(cell: OpenCell, isSame: boolean): void {
     const { token, tenant, marks, phase } = cell
     const absent = new Set([...marks].flatMap((mark, index) => (mark === MARK.open ? index : [])))
     let latest = cell
@@ -222,7 +215,14 @@ export class ChildrenCall {
       else if (absent.size > 0 && !isSame) this.#fail(listChanged)
       else this.#add(cell, [...absent])
     })
-    throughChildren(this.#commands, layout, { action, token, tenant, marks }, take, finish)
+    const commands = this.#commands
+    // The handler may name another queue by now. That of the cell may get its partitions during this call.
+    new Locator(commands, cell.queue).using<null>(
+      (layout, end) =>
+        throughChildren(commands, layout, { action, token, tenant, marks }, take, end),
+      finish,
+      true,
+    )
   }
 
   /** @param rest the indexes of the children that are missing */
