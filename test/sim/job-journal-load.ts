@@ -39,7 +39,7 @@ export class JournalLoad {
     this.#prng = prng
     this.#violations = violations
     this.#ask = ask
-    this.#partitions = prng.pick([undefined, 3])
+    this.#partitions = prng.pick([0, 3]) || undefined
   }
 
   /** A jump may make a shard forget a child that is done, which then runs anew. */
@@ -61,7 +61,12 @@ export class JournalLoad {
   #startWorker(place: number): void {
     const open = {
       ...{ queues: [PARENTS, CHILDREN], partitions: [0, this.#partitions ?? 0] },
-      ...{ worker: `handler${++this.#serial}`, concurrency: 4, settings: SETTINGS, takesCells: true },
+      ...{
+        worker: `handler${++this.#serial}`,
+        concurrency: 4,
+        settings: SETTINGS,
+        takesCells: true,
+      },
     }
     const worker = new SimWorker(this.#cluster, open, () => this.#prng.pick(this.#cluster.nodes))
     this.#workers[place]?.die()
@@ -101,19 +106,29 @@ export class JournalLoad {
 
   #add(id: string): void {
     const jobs = [{ id, data: Buffer.from('0') }]
-    this.#ask('add', { queue: PARENTS, jobs, rememberMs: REMEMBER_MS, useTable: true }, ([added]) => {
-      if (added.entry === undefined) return this.#isStopped
-      const signal = { queue: PARENTS, by: 'id', name: id, signal: 'go', value: Buffer.from(`"${id}"`) }
-      const isAccepted = (outcome: string): boolean => {
-        if (outcome !== 'accepted') this.#violations.push(`the signal of ${id} is ${outcome}`)
+    this.#ask(
+      'add',
+      { queue: PARENTS, jobs, rememberMs: REMEMBER_MS, useTable: true },
+      ([added]) => {
+        if (added.entry === undefined) return this.#isStopped
+        const signal = {
+          queue: PARENTS,
+          by: 'id',
+          name: id,
+          signal: 'go',
+          value: Buffer.from(`"${id}"`),
+        }
+        const isAccepted = (outcome: string): boolean => {
+          if (outcome !== 'accepted') this.#violations.push(`the signal of ${id} is ${outcome}`)
+          return true
+        }
+        this.#open.add(id)
+        // The job may be done when its signal is repeated.
+        this.#ask('signal', signal, isAccepted, error => reasonOf(error) === 'NO_SUCH_JOB')
+        this.#ask('wait', { queue: PARENTS, id, timeoutMs: 5_000 }, job => this.#hasEnded(id, job))
         return true
-      }
-      this.#open.add(id)
-      // The job may be done when its signal is repeated.
-      this.#ask('signal', signal, isAccepted, error => reasonOf(error) === 'NO_SUCH_JOB')
-      this.#ask('wait', { queue: PARENTS, id, timeoutMs: 5_000 }, job => this.#hasEnded(id, job))
-      return true
-    })
+      },
+    )
   }
 
   #hasEnded(id: string, job): boolean {

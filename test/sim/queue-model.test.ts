@@ -3,11 +3,13 @@
 // More seeds: `npm run sim -- --queues --seeds 1..2000`.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { IS_FULL } from '../support/full.ts'
-import { runSeed } from './queue-model/run.ts'
+import { runJournals } from './queue-model/journals/run.ts'
+import { runServices } from './queue-model/services-run.ts'
 
 const SEEDS = IS_FULL ? 150 : 36
+const JOURNAL_SEEDS = IS_FULL ? 150 : 20
 
 /** Things that must have happened in the set, or it proves nothing of them. */
 const MUST_HAPPEN = [
@@ -35,11 +37,6 @@ const MUST_HAPPEN = [
   ],
   ...['configureTenant', 'jobs in backlogs', 'jobs that overtake another tenant', 'rates'],
   'starts that reach a limit of running jobs',
-  ...['steps replayed', 'late results of steps', 'deadlines reached', 'signals returned'],
-  ...['accepted', 'duplicate', 'late'].map(how => `signals ${how}`),
-  ...['done', 'dead', 'removed', 'lost', 'timeout', 'recalled'].map(how => `children ${how}`),
-  ...['grandchildren recalled', 'retries of failed children', 'parked jobs seen', 'letters seen'],
-  ...['outages while children were added', 'restores of all queues', 'restores of one queue'],
   // These are too rare for a few seeds.
   ...(IS_FULL
     ? [
@@ -53,16 +50,35 @@ const MUST_HAPPEN = [
     : []),
 ]
 
-test('services that share queues lose, hide and reorder no job', async t => {
+const MUST_HAPPEN_TO_JOURNALS = [
+  ...['steps replayed', 'late results of steps', 'deadlines reached', 'signals returned'],
+  ...['accepted', 'duplicate', 'late'].map(how => `signals ${how}`),
+  ...['done', 'dead', 'removed', 'lost', 'timeout', 'recalled'].map(how => `children ${how}`),
+  ...['grandchildren recalled', 'retries of failed children', 'parked jobs seen', 'letters seen'],
+  ...['outages while children were added', 'restores of all queues', 'restores of one queue'],
+]
+
+async function trySeeds(
+  t: TestContext,
+  run: typeof runServices,
+  seeds: number,
+  must: readonly string[],
+) {
   const happened = new Set<string>()
-  for (let seed = 1; seed <= SEEDS; seed += 1)
+  for (let seed = 1; seed <= seeds; seed += 1)
     await t.test(`seed ${seed}`, () => {
-      const { failure, scenario, counts } = runSeed(seed)
+      const { failure, scenario, counts } = run(seed)
       assert.equal(failure, null, `${scenario.slice(-40).join('\n')}\nseed ${seed}: ${failure}`)
       for (const [what, count] of counts) if (count > 0) happened.add(what)
     })
   assert.deepEqual(
-    MUST_HAPPEN.filter(what => !happened.has(what)),
+    must.filter(what => !happened.has(what)),
     [],
   )
-})
+}
+
+test('services that share queues lose, hide and reorder no job', t =>
+  trySeeds(t, runServices, SEEDS, MUST_HAPPEN))
+
+test('jobs keep their steps, and get their signals and the outcomes of their children', t =>
+  trySeeds(t, runJournals, JOURNAL_SEEDS, MUST_HAPPEN_TO_JOURNALS))

@@ -22,26 +22,29 @@ export const journals: Workload = async (stage, { moving }) => {
   const faults: string[] = []
   let [added, stepRuns] = [0, 0]
   const partsWorker = parts.work(job => job.step('double', () => 2 * job.data), WORK)
-  const parentsWorker = parents.work(async job => {
-    const { data } = job
-    const known = open.get(data)
-    const seen = known?.stored
-    const stored = await job.step('count', () => {
-      if (seen !== undefined) faults.push(`the stored step of job ${data} has run again`)
-      return ++stepRuns
-    })
-    if ((known?.stored ?? stored) !== stored) faults.push(`the step of job ${data} has changed`)
-    if (known !== undefined) known.stored = stored
-    const items = data > FAMILIES_MAX ? [] : [data, data + 1, data + 2]
-    const [results, signal] = await Promise.all([
-      job.children<number, number>('parts', parts, items),
-      job.waitFor<number>('go'),
-      job.sleep('rest', 300),
-    ])
-    if (`${results}` !== `${items.map(item => 2 * item)}` || signal !== data)
-      faults.push(`job ${data} has got the results ${results} and the signal ${signal}`)
-    open.delete(data)
-  }, { ...WORK, onFailure() {} })
+  const parentsWorker = parents.work(
+    async job => {
+      const { data } = job
+      const known = open.get(data)
+      const seen = known?.stored
+      const stored = await job.step('count', () => {
+        if (seen !== undefined) faults.push(`the stored step of job ${data} has run again`)
+        return ++stepRuns
+      })
+      if ((known?.stored ?? stored) !== stored) faults.push(`the step of job ${data} has changed`)
+      if (known !== undefined) known.stored = stored
+      const items = data > FAMILIES_MAX ? [] : [data, data + 1, data + 2]
+      const [results, signal] = await Promise.all([
+        job.children<number, number>('parts', parts, items),
+        job.waitFor<number>('go'),
+        job.sleep('rest', 300),
+      ])
+      if (`${results}` !== `${items.map(item => 2 * item)}` || signal !== data)
+        faults.push(`job ${data} has got the results ${results} and the signal ${signal}`)
+      open.delete(data)
+    },
+    { ...WORK, onFailure() {} },
+  )
   void stage.watch(`the worker of ${parts.name}`, partsWorker.done)
   void stage.watch(`the worker of ${parents.name}`, parentsWorker.done)
   stage.repeat(`adding to ${parents.name}`, { restMs: 250, limitMs: 2 * WRITE_MS }, async () => {

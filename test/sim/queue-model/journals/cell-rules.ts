@@ -76,7 +76,9 @@ function* checkDeadline({ history, ask, all, broke }: Case): Generator<Violation
     yield broke('no sleep or wait ends early', 'before its deadline')
   if (ask.answer === 'empty') timeline.count('deadlines reached')
   if (ask.answer !== 'park' || timeline.isDisturbed(ask)) return
-  const ended = all.find(({ answer, end }) => ['empty', 'value'].includes(`${answer}`) && end < ask.begin)
+  const ended = all.find(
+    ({ answer, end }) => ['empty', 'value'].includes(`${answer}`) && end < ask.begin,
+  )
   if (ended !== undefined) yield broke('a filled cell answers at once', `after ${ended.run.text}`)
   else if (dueAt(history, all) < ask.begin)
     yield broke('a deadline is fixed when its cell is opened', 'after its deadline')
@@ -91,8 +93,12 @@ export function dueAt({ timeline }: FlowHistory, asks: readonly Ask[]): number {
 }
 
 function* checkWait({ history, flow, item, ask, all, broke }: Case): Generator<Violation> {
-  const signals = flow.acts.filter(({ id, signal }) => id === ask.run.id && signal?.name === item.name)
-  const source = signals.find(({ signal, call }) => signal?.value === ask.text && call.begin < ask.end)
+  const signals = flow.acts.filter(
+    ({ id, signal }) => id === ask.run.id && signal?.name === item.name,
+  )
+  const source = signals.find(
+    ({ signal, call }) => signal?.value === ask.text && call.begin < ask.end,
+  )
   if (ask.answer === 'value' && source === undefined)
     yield broke('a wait returns a signal of its job', 'which nobody has sent')
   if (!hasOneLife(history, flow, ask.end)) return

@@ -275,7 +275,9 @@ export class HandlerProcess {
     ask.end = this.#now
     this.#open.delete(answer.call)
     const states = ask.outcomes.map(({ state, result, error }) => `${state} ${result}${error}`)
-    this.#tell(`gets ${request.name} of ${ask.run.text}: ${ask.answer} ${states.join() || ask.text}`)
+    this.#tell(
+      `gets ${request.name} of ${ask.run.text}: ${ask.answer} ${states.join() || ask.text}`,
+    )
     this.#work(0, next)
   }
 }

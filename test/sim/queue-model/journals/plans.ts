@@ -47,7 +47,13 @@ export function drawFlow(
     : `j${history.nextSerial()}`
   const depth = name.split('.').length - 1
   const queue = parent?.item.queue ?? prng.pick(['f', 'f', 'g'])
-  const stageCount = prng.pick([[1, 2, 3], [0, 0, 1, 1, 2], [0, 0, 1]][depth] as number[])
+  const stageCount = prng.pick(
+    [
+      [1, 2, 3],
+      [0, 0, 1, 1, 2],
+      [0, 0, 1],
+    ][depth] as number[],
+  )
   // A job that waits for children keeps its order, so no child shares one with such a job.
   const orders = parent === null ? ['', '', 'first'] : stageCount === 0 ? ['', 'leaf'] : ['']
   const flow: Flow = {

@@ -11,7 +11,7 @@ import type { JobInfo } from '../../../../src/broker/jobs/replies.ts'
 import { kill } from '../../pop-faults.ts'
 import { Prng } from '../../prng.ts'
 import type { RunOptions, RunResult } from '../../run.ts'
-import { DAY_MS, FRAME_MS } from '../history.ts'
+import { type Call, DAY_MS, FRAME_MS } from '../history.ts'
 import { SlotMover } from '../slot-mover.ts'
 import { Broken, JUMPS_MS, perform, type Stage, SWEEP_MS } from '../stage.ts'
 import { Backup } from './backup.ts'
@@ -183,11 +183,13 @@ class JournalRun {
       actsOf(flow, 'get').some(
         ({ id, call }) =>
           [name, ''].includes(id) &&
-          ((call.result as JobInfo | null)?.state === 'done' || (id === '' && call.result === null)),
+          ((call.result as JobInfo | null)?.state === 'done' ||
+            (id === '' && call.result === null)),
       )
     for (const flow of this.#history.all)
       for (const name of flow.ids.keys())
-        if (!isDone(flow, name)) asked.push({ flow, name, act: this.#services.onJob('get', flow, name) })
+        if (!isDone(flow, name))
+          asked.push({ flow, name, act: this.#services.onJob('get', flow, name) })
     this.#stage.awaitAnswers()
     return asked
       .map(({ flow, name, act }) => ({ flow, name, job: act.call.result as JobInfo }))
@@ -198,7 +200,9 @@ class JournalRun {
   get #progress(): number {
     const facts = this.#history.all.flatMap(({ name, runs, stages }) => [
       ...runs.map(({ id, entry, outcome }) => `${name} ${id} ${outcome === 'done' && entry}`),
-      ...stages.flat().flatMap(item => item.asks.map(ask => `${name} ${item.name} ${ask.run.id} ${ask.answer}`)),
+      ...stages
+        .flat()
+        .flatMap(item => item.asks.map(ask => `${name} ${item.name} ${ask.run.id} ${ask.answer}`)),
     ])
     return new Set(facts).size
   }
@@ -218,7 +222,8 @@ class JournalRun {
       const calls = QUEUES.map(queue => services.call(queue, 'describe', {}))
       stage.awaitAnswers()
       return QUEUES.flatMap((queue, i) => {
-        const { waiting, running, delayed, dead } = (calls[i]?.result as QueueDescription).counts
+        const { waiting, running, delayed, dead } = ((calls[i] as Call).result as QueueDescription)
+          .counts
         if (dead > 0) services.sweep(queue, 'redrive')
         const counts = JSON.stringify({ waiting, running, delayed, dead })
         return waiting + running + delayed + dead > 0 ? `${queue} has ${counts}` : []

@@ -37,7 +37,12 @@ const THEMES = {
   /** A worker crashes while it adds children that are delayed for days. */
   outages: {
     plan: { breaking: 0.5 },
-    style: { kinds: ['step', 'children', 'children'], delayed: 0.5, timed: 0, delaysMs: [LONGEST_MS] },
+    style: {
+      kinds: ['step', 'children', 'children'],
+      delayed: 0.5,
+      timed: 0,
+      delaysMs: [LONGEST_MS],
+    },
   },
   breaks: { plan: { breaking: 0.3 } },
 } satisfies Record<string, { plan?: Partial<HandlerPlan>; style?: Partial<Style> }>
