@@ -72,6 +72,8 @@ export const journals: Workload = async (stage, { moving }) => {
     assert.deepEqual(faults, [])
     const tables = [...streams.map(key => cellsKeyOf(key) as string), `${parents.name}:@jobs`]
     await stage.until(() => isZero('EXISTS', tables), 'the tables of cells are deleted')
+    // The sweep would go on changing the table of the children's ids.
+    await parts.delete()
     return `${added} in ${parents.name}, whose step ran ${stepRuns} times`
   }
 }
