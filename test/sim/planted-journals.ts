@@ -22,7 +22,7 @@ export const journalBugs: readonly Planted[] = [
         to: 'if (held === undefined || refusal !== null) {',
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 5 },
   },
   {
     name: 'cell-written-twice',
@@ -73,7 +73,7 @@ export const journalBugs: readonly Planted[] = [
     deliverAll(deliveries, (kept, error) => {`,
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 60 },
   },
   {
     name: 'lost-child-not-sought',
@@ -109,7 +109,7 @@ export const journalBugs: readonly Planted[] = [
         to: "else if (cell.phase === 'add') this.#add",
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 19 },
   },
   {
     name: 'child-id-not-remembered',
@@ -121,7 +121,7 @@ export const journalBugs: readonly Planted[] = [
         to: 'useTable: true, isBatch: true, rememberMs: 1 }',
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 89 },
   },
   {
     name: 'removal-spares-grandchildren',

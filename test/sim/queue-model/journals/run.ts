@@ -178,11 +178,13 @@ class JournalRun {
   /** @returns the jobs that are not done */
   #lookUp(): Seen[] {
     const asked: { flow: Flow; name: string; act: Act }[] = []
+    // The retry of a parent may add a child again that was done.
     const isDone = (flow: Flow, name: string): boolean =>
       !this.#history.isMixed &&
       actsOf(flow, 'get').some(
         ({ id, call }) =>
           [name, ''].includes(id) &&
+          flow.runs.every(({ begin }) => begin < call.end) &&
           ((call.result as JobInfo | null)?.state === 'done' ||
             (id === '' && call.result === null)),
       )
