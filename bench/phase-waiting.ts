@@ -81,8 +81,7 @@ async function costs(
   client: Client,
   size: Size,
 ): Promise<void> {
-  // All queues share a slot, so that one node leads them and two follow.
-  const [queue, parts] = [client.queue('{waiting}:jobs'), client.queue('{waiting}:parts')]
+  const [queue, parts] = [client.queue('jobs'), client.queue('children')]
   const side = async (unitsPerJob: number, handle: Handler): Promise<Contender> => {
     const drive = async (seconds: number): Promise<Driven> => {
       const since = performance.now()
@@ -94,12 +93,12 @@ async function costs(
         parts.work(() => RESULT, { concurrency }),
       ]
       await untilCounted(queue, 'done', count)
-      const tables = [queue, parts].map(({ name }) => `${name}:@cells`)
-      await until(
-        'the cells are gone',
-        WAIT_MS,
-        async () => !Number(await client.command('EXISTS', ...tables)),
-      )
+      for (const { name } of [queue, parts])
+        await until(
+          'the cells are gone',
+          WAIT_MS,
+          async () => !Number(await client.command('EXISTS', `{${name}}:@cells`)),
+        )
       await Promise.all(workers.map(worker => worker.close()))
       return { commands: count * unitsPerJob, seconds: (performance.now() - since) / 1_000 }
     }

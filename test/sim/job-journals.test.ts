@@ -5,7 +5,7 @@ import { afterEach, test } from 'node:test'
 import { hashLimits } from '../../src/machine/stream/journal/journal.ts'
 import { windowLimits } from '../../src/machine/stream/tenants/window.ts'
 import { done } from './job-callers.ts'
-import { HandlerSite, permanent, sleep, step, waitFor } from './job-handlers.ts'
+import { children, HandlerSite, permanent, sleep, step, waitFor } from './job-handlers.ts'
 import { crashAll, kill } from './pop-faults.ts'
 import { RedisClient } from './redis-client.ts'
 
@@ -337,6 +337,18 @@ test('parked jobs free their tenant and do not close its window, but keep their 
   assert.equal(site.job('behind', of).state, 'waiting')
   site.signal('j0', 'go', 1, of)
   site.reaches('behind', 'done', of)
+})
+
+test("a parent's children get past the jobs that wait behind it for their order", () => {
+  Object.assign(windowLimits, { jobs: 2, stalledJobs: 2 })
+  const site = new HandlerSite('held')
+  const of = { tenant: 't' }
+  for (let i = 0; i < 12; i += 1) site.start(`j${i}`, null, { ...of, order: 'o' })
+  site.work('q', function* ({ id }) {
+    return id === 'j0' ? yield children('parts', 'q', [{}]) : 1
+  })
+  assert.deepEqual(site.resultOf('j0', of), [1])
+  site.reaches('j11', 'done', of)
 })
 
 test('steps go on through the loss of their leader, and each is recorded once', () => {

@@ -4,6 +4,7 @@
 // not complete is opened, which also does what time has made due. If it still is not complete, the job must park.
 // Once an attempt has come to all cells of its journal, its further steps need no read.
 
+import type { ErrorCode } from '../../../base/errors.ts'
 import { JOURNAL_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
@@ -33,6 +34,14 @@ import { type CellCall, ChildrenCall, childrenFault, timeWord } from './children
 const FULL_RETRY_MS: Ms = 250
 /** Approximate memory of a request, and of a child, beside its data. */
 const REQUEST_BYTES = 512
+
+/** Repeating the command would not help, but a later attempt of the job may succeed. */
+const PASSING_REASONS: readonly ErrorCode[] = [
+  'DATALOSS',
+  'NOAUTH',
+  'QUEUE_DELETED',
+  'QUEUE_BEING_DELETED',
+]
 
 const attemptOver = fail('ERR this attempt of the job is over, so nothing is recorded for it')
 const usedTwice = fail(
@@ -177,7 +186,7 @@ export class CellCalls {
       if (attempt.isLeased) this.#host.cancel(attempt, numberIn(reply) < 0 ? 'removed' : 'lost')
       return passing(attemptOver)
     }
-    if (reasonOf(reply) === 'DATALOSS' || reasonOf(reply) === 'NOAUTH') return passing(reply)
+    if (PASSING_REASONS.includes(reasonOf(reply))) return passing(reply)
     if (!isTransient(reply)) return permanent(reply)
     // A job whose cell is not there yet parks only for a moment (machine/stream/journal/parking.ts).
     link.warnOf(reply)

@@ -5,9 +5,11 @@
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { WORKERS } from '../jobs/format.ts'
+import type { Journals } from '../journal/journals.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, earlierId, laterId } from '../stream-id.ts'
 import type { QueueTenants } from './queue-tenants.ts'
+import type { Tenant } from './tenant.ts'
 
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const windowLimits = {
@@ -20,6 +22,7 @@ export const windowLimits = {
 }
 /** Among more groups than this, only the managed ones are asked. */
 const GROUPS_MAX = 64
+const SEARCHED_MAX = 8
 
 /** `refill`: the window counts as full unless half of it is free. `drain`: it does unless all of it is. */
 export type Purpose = 'add' | 'refill' | 'drain'
@@ -37,38 +40,47 @@ export function roomIn(stream: Stream, tenant: string, purpose: Purpose): number
     : groups.managed.map(([, each]) => each)) {
     if (compareIds(group.lastId, front) < 0) continue
     const unread = compareIds(group.lastId, top) < 0 ? stream.length : 0
-    const parked = groups.is(WORKERS, group) ? (stream.queue?.journals?.parkedCount ?? 0) : 0
-    room = Math.max(room, roomFor(tenants, tenant, group, unread, purpose, parked))
+    const journals = groups.is(WORKERS, group) ? (stream.queue?.journals ?? null) : null
+    room = Math.max(room, roomFor(tenants, tenant, group, unread, purpose, journals))
   }
   return room < 0 ? roomFor(tenants, tenant, null, stream.length, purpose) : room
 }
 
-/**
- * @param unreadMax the group has at most so many entries before it
- * @param parked    jobs that may wait for weeks, and must hold up no other. No row tells whose they are
- */
+/** @param unreadMax the group has at most so many entries before it */
 function roomFor(
   tenants: QueueTenants,
   name: string,
   group: Group | null,
   unreadMax: number,
   purpose: Purpose,
-  parked = 0,
+  journals: Journals | null = null,
 ): number {
+  const parked = journals?.parkedCount ?? 0
   const { jobs, stalledJobs, crowd, crowdedJobs } = windowLimits
   const known = (group?.passedCount ?? 0) + Math.max(0, (group?.releasedCount ?? 0) - parked)
   const isCrowded = known + Math.min(tenants.unreadCount, unreadMax) >= crowd
   const size = isCrowded ? crowdedJobs : jobs
   const tenant = group?.turns?.named(name)
   const lined = tenant?.line.size ?? 0
-  const stalled =
-    tenant === undefined
-      ? 0
-      : tenant.rowCount - tenant.running - lined - Math.min(parked, tenant.retryCount)
+  const stalled = tenant === undefined ? 0 : stalledOf(tenant, journals)
   const excess = Math.max(0, stalled - (isCrowded ? crowdedJobs : stalledJobs))
   const waiting = Math.min(tenants.unread.get(name) ?? 0, unreadMax) + lined + excess
   if (purpose === 'drain') return waiting === 0 ? crowdedJobs : 0
   return purpose === 'refill' && waiting > size / 2 ? 0 : Math.max(0, size - waiting)
+}
+
+/**
+ * The jobs of `tenant` that wait for a retry or for their ordering key. Parked jobs do not count, since they may wait
+ * for weeks. If it has one, neither do those that wait for their key, or its children might never leave the backlog.
+ */
+function stalledOf(tenant: Tenant, journals: Journals | null): number {
+  const { rowCount, running, line, retries, retryCount } = tenant
+  const parked = Math.min(journals?.parkedCount ?? 0, retryCount)
+  // No row tells whose a parked job is, so among many retries there is taken to be one.
+  const hasParked =
+    parked > 0 &&
+    (retryCount > SEARCHED_MAX || retries?.retries().some(id => journals?.hasParked(id)))
+  return hasParked ? retryCount - parked : rowCount - running - line.size
 }
 
 /** To be called after a read of `group`, which may have moved the frontier. */
