@@ -150,6 +150,19 @@ def test_a_job_waits_for_a_step_in_another_thread(client: Client, name: str) -> 
     assert (job := queue.get("a")) and {cell.name: cell.value for cell in job.cells} == {"slow": 7, "go": None}
 
 
+def test_a_time_that_has_passed_is_over_and_an_infinite_timeout_is_none(client: Client, name: str) -> None:
+    def handle(job: slotcast.Job[float]) -> object:
+        job.sleep("until", job.data - time.time())
+        job.children("none", name, [], wait_timeout=-1)
+        return job.wait_for("late", timedelta(days=-1), default="timed out"), job.wait_for("go", math.inf)
+
+    queue = client.queue(name)
+    queue.add(time.time() + 0.2, id="a", keep_result=True)
+    queue.signal("a", "go", 7)
+    queue.work(handle, max_deliveries=1)
+    assert queue.wait("a", 10) == ["timed out", 7]
+
+
 def test_a_bad_step_or_child_is_named(client: Client, name: str) -> None:
     calls: dict[str, Callable[[slotcast.Job[str]], object]] = {
         "the result of the step 'a' cannot be JSON": lambda job: job.step("a", lambda: math.nan),

@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import inspect
 import itertools
+import math
 import os
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from concurrent.futures import Future
@@ -14,7 +15,7 @@ from datetime import datetime
 from typing import Any, Literal, Protocol, TypedDict
 
 from . import _json
-from ._arguments import Duration, Name, check_callable, milliseconds
+from ._arguments import Duration, Name, check_callable, milliseconds, seconds
 from ._errors import Parked, ReplyError, UnrecoverableError
 from ._generated.work_pb2 import CellAnswer, CellRequest
 from ._middleware import complete
@@ -95,14 +96,14 @@ class Journal:
 
     def sleep(self, name: str, duration: Duration) -> Future[Answer]:
         request = self._request(name)
-        request.sleep.FromMilliseconds(milliseconds(duration, "the time of a sleep"))
+        request.sleep.FromMilliseconds(_wait_ms(duration, "the time of a sleep"))
         return self._ask(request)
 
     def wait_for(self, name: str, timeout: Duration | None) -> Future[Answer]:
         request = self._request(name)
         request.signal.SetInParent()
-        if timeout is not None:
-            request.signal.timeout.FromMilliseconds(milliseconds(timeout, "timeout"))
+        if timeout is not None and timeout != math.inf:
+            request.signal.timeout.FromMilliseconds(_wait_ms(timeout, "timeout"))
         return self._ask(request)
 
     def children(
@@ -112,8 +113,8 @@ class Journal:
         if isinstance(items, str | bytes | Mapping):
             raise TypeError(f"children() takes a list with an item for each child, not a {type(items).__name__}")
         request = self._request(name)
-        if wait is not None:
-            request.children.timeout.FromMilliseconds(milliseconds(wait, "wait_timeout"))
+        if wait is not None and wait != math.inf:
+            request.children.timeout.FromMilliseconds(_wait_ms(wait, "wait_timeout"))
         self._write_children(request, queue, [_child_of(item, of_all) for item in items])
         return self._ask(request)
 
@@ -251,6 +252,11 @@ def results_of(answer: CellAnswer) -> list[Any]:
         for each, result in zip(given, results, strict=True)
     )
     raise ChildrenFailed(answer.children.failure, outcomes)
+
+
+def _wait_ms(duration: Duration, what: str) -> int:
+    """A time such as `due_at - time.time()` is negative when the handler runs again, so that counts as 0."""
+    return milliseconds(max(0, seconds(duration, what, -math.inf)), what)
 
 
 def _checked(answer: Answer) -> CellAnswer:
