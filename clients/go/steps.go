@@ -153,6 +153,11 @@ func WaitFor[V, T any](ctx context.Context, job Job[T], name string, timeout tim
 	if err != nil || answer.GetEmpty() {
 		return *new(V), false, err
 	}
+	if len(answer.GetValue()) == 0 {
+		// A stub can send a signal without a value. It is true, as in the other libraries, if the type can hold that.
+		value, _ := valueOf[V]([]byte("true"), "the value of the signal", name)
+		return value, true, nil
+	}
 	value, err := valueOf[V](answer.GetValue(), "the value of the signal", name)
 	return value, err == nil, err
 }

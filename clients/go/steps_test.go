@@ -124,6 +124,22 @@ func TestACancellationEndsOpenRequests(t *testing.T) {
 	})
 }
 
+func TestASignalWithoutAValueIsTrueIfItsTypeCanBe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got []any
+		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error {
+			flag, _, _ := WaitFor[bool](ctx, job, "a", 0)
+			text, ok, err := WaitFor[string](ctx, job, "b", 0)
+			got = []any{flag, text, ok, err}
+			return nil
+		})
+		for range 2 {
+			p.answer(p.asked()[0], &pb.CellAnswer{Answer: &pb.CellAnswer_Value{}})
+		}
+		equal(t, got, []any{true, "", true, nil})
+	})
+}
+
 func TestANewCallRepeatsARequestWithoutAWholeAnswer(t *testing.T) {
 	part := func(first uint32, result string, more bool) *pb.CellAnswer {
 		outcomes := []*pb.ChildOutcome{{State: "done", Result: []byte(result)}}

@@ -163,6 +163,14 @@ def test_a_time_that_has_passed_is_over_and_an_infinite_timeout_is_none(client: 
     assert queue.wait("a", 10) == ["timed out", 7]
 
 
+def test_a_signal_without_a_value_is_true(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    queue.add(None, id="a", keep_result=True)
+    client.command("XJOB", "SIGNAL", name, "ID", "a", "go", "")
+    queue.work(lambda job: job.wait_for("go", 60))
+    assert queue.wait("a", 10) is True
+
+
 def test_a_bad_step_or_child_is_named(client: Client, name: str) -> None:
     calls: dict[str, Callable[[slotcast.Job[str]], object]] = {
         "the result of the step 'a' cannot be JSON": lambda job: job.step("a", lambda: math.nan),

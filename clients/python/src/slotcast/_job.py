@@ -13,7 +13,7 @@ from ._attempt import Attempt, LostReason
 from ._errors import UnrecoverableError, log, text_of
 from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
-from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, results_of, value_of
+from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, results_of, signal_of
 
 Data = TypeVar("Data")
 AnyJob = TypeVar("AnyJob")
@@ -92,7 +92,7 @@ class Job(BaseJob[Data]):
 
     async def wait_for(self, name: str, timeout: Duration | None = None, *, default: object = None) -> Any:
         """Parks the job until it has the signal `name`, and returns its value. After `timeout` it returns `default`."""
-        return value_of(await answer_in_task(self._journal().wait_for, name, timeout), default)
+        return signal_of(await answer_in_task(self._journal().wait_for, name, timeout), default)
 
     async def children(
         self,

@@ -238,8 +238,13 @@ async def answer_in_task(ask: Callable[..., Future[Answer]], *args: object) -> C
         return _checked(await asyncio.wrap_future(ask(*args)))
 
 
-def value_of(answer: CellAnswer, if_empty: object = None) -> Any:
-    return if_empty if answer.empty else _json.load(answer.value or b"null", "the stored value")
+def value_of(answer: CellAnswer) -> Any:
+    return _json.load(answer.value or b"null", "the stored value")
+
+
+def signal_of(answer: CellAnswer, after_timeout: object) -> Any:
+    """A stub can send a signal without a value, which must not look like a timeout."""
+    return after_timeout if answer.empty else _json.load(answer.value or b"true", "the stored value")
 
 
 def results_of(answer: CellAnswer) -> list[Any]:

@@ -17,7 +17,7 @@ from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob, Data
 from .._job_info import JobInfo, JobState, TenantInfo
 from .._job_name import JobName
-from .._journal import ChildKeywords, QueueHandle, answer_in_thread, results_of, value_of
+from .._journal import ChildKeywords, QueueHandle, answer_in_thread, results_of, signal_of
 from .._new_job import AddKeywords, NewJob, check_keywords
 from .._outbox import TABLE, Transaction, removal_row, signal_row
 from .._process import end_if_child
@@ -53,7 +53,7 @@ class Job(BaseJob[Data]):
 
     def wait_for(self, name: str, timeout: Duration | None = None, *, default: object = None) -> Any:
         """Parks the job until it has the signal `name`, and returns its value. After `timeout` it returns `default`."""
-        return value_of(answer_in_thread(self._journal().wait_for(name, timeout)), default)
+        return signal_of(answer_in_thread(self._journal().wait_for(name, timeout)), default)
 
     def children(
         self,
