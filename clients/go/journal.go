@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -45,6 +46,7 @@ type journal struct {
 type cellRequest struct {
 	wire     *pb.CellRequest
 	size     int
+	askedAt  time.Time
 	outcomes []*pb.ChildOutcome // of the parts so far
 	answer   *pb.CellAnswer     // nil if the attempt was cancelled
 	ended    chan struct{}
@@ -120,7 +122,7 @@ func (j *journal) End() {
 }
 
 func (j *journal) Ask(ctx context.Context, wire *pb.CellRequest) (*pb.CellAnswer, error) {
-	r := &cellRequest{wire: wire, size: proto.Size(wire), ended: make(chan struct{})}
+	r := &cellRequest{wire: wire, size: proto.Size(wire), askedAt: time.Now(), ended: make(chan struct{})}
 	if r.size > cellRequestBytesMax {
 		return nil, Unrecoverable(invalid("the request for %.80q has %d bytes, and the limit is 32 MiB", wire.Name, r.size))
 	}
@@ -149,6 +151,22 @@ func (j *journal) submit(r *cellRequest) {
 		r.wire.Token, w.asking = w.held.tokenOf(a), append(w.asking, r)
 		w.wakeSend.raise()
 	}
+}
+
+// stalled returns the attempts whose requests have been open for too long, unless a node serves the worker.
+func (w *worker) stalled() (attempts []*attempt) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.hasAnswered {
+		return nil
+	}
+	isOld := func(r *cellRequest) bool { return time.Since(r.askedAt) >= defaultTimeout }
+	for _, a := range w.held.byToken {
+		if j := a.usedJournal(); j != nil && slices.ContainsFunc(j.unanswered(), isOld) {
+			attempts = append(attempts, a)
+		}
+	}
+	return attempts
 }
 
 // The functions below need the worker's lock, except for nextCells.

@@ -124,6 +124,20 @@ func TestACancellationEndsOpenRequests(t *testing.T) {
 	})
 }
 
+func TestAShutdownGivesUpARequestOnlyWhileNoNodeAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error { return job.Sleep(ctx, "nap", 1) })
+		defer p.job.ctx.cancel(ErrLeaseLost)
+		p.wakeDrain = newSignal()
+		go p.drain()
+		time.Sleep(time.Minute)
+		equal(t, p.job.ctx.Err(), nil)
+		p.reopen()
+		time.Sleep(time.Minute)
+		equal(t, context.Cause(p.job.ctx), ErrLeaseLost)
+	})
+}
+
 func TestASignalWithoutAValueIsTrueIfItsTypeCanBe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got []any

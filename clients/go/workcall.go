@@ -31,6 +31,9 @@ var cancelCauses = map[string]error{"timeout": ErrJobTimeout, "removed": ErrJobR
 // call makes one call of JobService.Work, and logs if such calls keep failing.
 func (w *worker) call(ctx context.Context, n *node) error {
 	err := w.converse(ctx, n)
+	w.mu.Lock()
+	w.hasAnswered = false
+	w.mu.Unlock()
 	if w.slot != everySlot && w.open.Partitions[0] > 0 && !isPermanent(err) {
 		w.slot = everySlot
 		return errRelocated

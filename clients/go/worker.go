@@ -14,6 +14,8 @@ import (
 	"slotcast/internal/pb"
 )
 
+const stallCheckInterval = 250 * time.Millisecond
+
 // boundHandler is the user's handler. Its data is the pointer that the worker's read has returned.
 type boundHandler func(ctx context.Context, a *attempt, data any) error
 
@@ -116,6 +118,12 @@ func (w *worker) drain() time.Duration {
 		}
 		select {
 		case <-w.wakeDrain:
+		case <-time.After(stallCheckInterval):
+			// A handler waits for its answers without a limit, so the shutdown would never end without a node.
+			for _, a := range w.stalled() {
+				a.ctx.cancel(ErrLeaseLost)
+				a.log(a.ctx, "slotcast: a job is cancelled", ErrLeaseLost)
+			}
 		case <-timeout:
 			for _, a := range w.attempts() {
 				if a.ctx.Err() == nil {

@@ -270,3 +270,25 @@ async def test_a_closed_worker_ends_a_request_that_has_no_answer() -> None:
         await asyncio.to_thread(run, node.address)
     await soon(lambda: errors)
     assert "its worker was closed" in str(errors[0])
+
+
+async def test_close_does_not_wait_for_ever_for_the_answer_of_a_cluster_that_is_gone() -> None:
+    asked = asyncio.Event()
+
+    async def work(incoming: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+        async for raw in incoming:
+            if (frame := JobServiceWorkRequest.FromString(raw)).cells:
+                asked.set()
+            jobs = [{"token": "t", "queue": "q", "data": b"1"}] if frame.HasField("open") else []
+            yield JobServiceWorkResponse(jobs=jobs, serves_cells=True).SerializeToString()
+
+    handler: Any = grpc.stream_stream_rpc_method_handler(work)
+    async with fake_node(Work=handler) as node:
+        client = await aio.connect(node.address, deadline=0.3)
+        worker = client.queue("q").work(lambda job: job.sleep("a", 1))
+        await asked.wait()
+    try:
+        await asyncio.wait_for(worker.close(), 10)
+    finally:
+        await worker.close(0)
+        await client.close()

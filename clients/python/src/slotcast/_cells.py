@@ -8,6 +8,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import Any
 
+from . import _clock
 from ._arguments import Name
 from ._attempt import Attempt
 from ._children import write_children
@@ -32,6 +33,7 @@ class _Open:
     size: int
     answer: Future[Answer]
     outcomes: list[ChildOutcome] = field(default_factory=list)
+    asked_at: float = field(default_factory=_clock.now)
 
 
 class Cells:
@@ -68,6 +70,15 @@ class Cells:
         """Fails the requests of an attempt that is cancelled or over."""
         for each in list(self._open.get(attempt.token, {}).values()):
             self._close(each, _over(attempt))
+
+    def give_up(self) -> None:
+        """Cancels the attempts with a request older than the deadline, or `close` would never end without a node."""
+        if self.link.deadline is None:
+            return
+        since = _clock.now() - self.link.deadline
+        for token, calls in list(self._open.items()):
+            if any(each.asked_at <= since for each in calls.values()):
+                self._running[token].lose("closed")
 
     def repeat_all(self) -> None:
         self.unsent = {each: None for calls in self._open.values() for each in calls.values()}

@@ -147,6 +147,8 @@ class WorkCall:
                 self._is_open, self._has_sent_drain, self._pings = False, False, 0
                 self._silences = min(self._silences + isinstance(retry, Silence), 12)
                 self._warn_if_lasting(retry)
+                if self._is_draining:
+                    self.cells.give_up()
             except Exception as error:
                 self._give_up()
                 return error

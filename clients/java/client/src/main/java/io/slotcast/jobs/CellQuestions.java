@@ -2,6 +2,7 @@
 
 package io.slotcast.jobs;
 
+import io.slotcast.internal.Cluster;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -24,6 +25,7 @@ final class CellQuestions {
     /** The answer is null if the job is cancelled. */
     final CompletableFuture<@Nullable CellAnswer> answer = new CompletableFuture<>();
     private final CellRequest request;
+    private final long askedAt = Cluster.now();
     private final List<ChildOutcome> outcomes = new ArrayList<>();
 
     Question(CellRequest request) {
@@ -64,6 +66,12 @@ final class CellQuestions {
     if (ofJob == null) return;
     ofJob.values().forEach(question -> question.answer.complete(null));
     unsent.removeIf(question -> question.answer.isDone());
+  }
+
+  /** Returns the tokens of the jobs that have had a question open since that time. */
+  List<String> waitingSince(long time) {
+    return open.keySet().stream()
+        .filter(token -> open.get(token).values().stream().anyMatch(question -> question.askedAt <= time)).toList();
   }
 
   /** Makes all questions due again, for a new call. */

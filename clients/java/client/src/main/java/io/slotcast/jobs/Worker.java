@@ -141,6 +141,10 @@ public final class Worker implements AutoCloseable {
         held.abandon("shutdown");
         abandonAt = NEVER;
       }
+      if (isClosing && !call.isOpen()) {
+        // A handler waits for its answers without a limit, so closing would never end while the cluster is away.
+        held.questions.waitingSince(now - deadlineMs).forEach(token -> held.cancel(token, "shutdown"));
+      }
       if (isClosing && held.isIdle()) drainedAt = Math.min(drainedAt, now);
       long giveUpAt = drainedAt + (held.size() > 0 ? deadlineMs : GOODBYE_MS);
       if (now >= giveUpAt) return;

@@ -225,6 +225,15 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   }
 
   @Test
+  void closingDoesNotWaitForEverForTheAnswerOfAClusterThatIsGone() throws Exception {
+    start(job -> job.waitFor("go", HOUR));
+    requests.take();
+    node.close();
+    worker.closeAsync().get(10, TimeUnit.SECONDS);
+    assertInstanceOf(CancellationException.class, seenByMiddleware.get(0));
+  }
+
+  @Test
   void theOptionsOfAChildReplaceThoseOfAll() {
     var all = AddOptions.builder().order("k").delay(Duration.ofMillis(1500)).timeout(Duration.ofMillis(1500)).build();
     var own = AddOptions.builder().at(Instant.ofEpochSecond(5)).timeout(Duration.ofSeconds(2)).build();
