@@ -86,10 +86,15 @@ func Children[R, T, C any](
 	}
 	o := orZero(options)
 	children := &pb.NewChildren{Queue: queue.name, Timeout: wireTimeout(o.WaitTimeout), Partitions: ifSet(queue.declared())}
+	trace := job.attempt.traceFields()
 	for i, item := range items {
 		child, err := queue.childOf(ctx, item, o.of(i))
 		if err != nil {
 			return nil, fmt.Errorf("child %d of %q: %w", i, name, err)
+		}
+		// The trace goes on also if this worker records none.
+		if !slices.ContainsFunc(child.Fields, isTraceField) && len(child.Fields)+len(trace) <= furtherFieldsMax {
+			child.Fields = append(child.Fields, trace...)
 		}
 		children.Jobs = append(children.Jobs, child)
 	}
@@ -98,6 +103,18 @@ func Children[R, T, C any](
 		return nil, err
 	}
 	return resultsOf[R](answer.GetChildren(), name)
+}
+
+// traceFields takes nil, since a job in a unit test has no attempt.
+func (a *attempt) traceFields() []*pb.Field {
+	if a == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(a.fields()), func(field *pb.Field) bool { return !isTraceField(field) })
+}
+
+func isTraceField(field *pb.Field) bool {
+	return string(field.Name) == "traceparent" || string(field.Name) == "tracestate"
 }
 
 func (o ChildrenOptions) of(index int) AddOptions {

@@ -154,6 +154,18 @@ func TestASignalWithoutAValueIsTrueIfItsTypeCanBe(t *testing.T) {
 	})
 }
 
+func TestChildrenContinueATraceThatTheirParentsWorkerDoesNotRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parent := &pb.LeasedJob{Token: "t", Fields: []*pb.Field{{Name: []byte("traceparent"), Value: []byte("00-a")}}}
+		w, attempts := holding(t, parent)
+		w.servesCells = true
+		defer attempts[0].ctx.cancel(ErrLeaseLost)
+		go Children[int](t.Context(), Job[int]{attempt: attempts[0]}, "c", NewQueue[int](&Client{}, "kids", nil), []int{1}, nil)
+		synctest.Wait()
+		equal(t, fmt.Sprint(w.nextCells()[0].GetChildren().Jobs[0].Fields), fmt.Sprint(parent.Fields))
+	})
+}
+
 func TestANewCallRepeatsARequestWithoutAWholeAnswer(t *testing.T) {
 	part := func(first uint32, result string, more bool) *pb.CellAnswer {
 		outcomes := []*pb.ChildOutcome{{State: "done", Result: []byte(result)}}

@@ -171,6 +171,16 @@ def test_a_signal_without_a_value_is_true(client: Client, name: str) -> None:
     assert queue.wait("a", 10) is True
 
 
+def test_children_continue_a_trace_that_their_parents_worker_does_not_record(either: Connect, name: str) -> None:
+    spans = Spans()
+    traced, plain = either(middleware=spans.middleware), either()
+    traced.do(traced.client.queue(name).add, None)
+    plain.do(plain.client.queue(name).work, lambda job: job.children("c", f"{name}-kids", [0]))
+    traced.do(traced.client.queue(f"{name}-kids").work, lambda job: None)
+    [send], [child] = spans.named(f"send {name}", 1), spans.named(f"process {name}-kids", 1)
+    assert child.context.trace_id == send.context.trace_id
+
+
 def test_a_bad_step_or_child_is_named(client: Client, name: str) -> None:
     calls: dict[str, Callable[[slotcast.Job[str]], object]] = {
         "the result of the step 'a' cannot be JSON": lambda job: job.step("a", lambda: math.nan),

@@ -1,6 +1,6 @@
 // Builds the children of a handler as `add` builds a job, and reads their outcomes.
 
-import { OWN_FIELDS } from '../../base/job-options.ts'
+import { FURTHER_FIELDS_MAX, OWN_FIELDS } from '../../base/job-options.ts'
 import { NewJob as JobMessage } from '../../gen/slotcast/v1/job.ts'
 import type { ChildOutcomes } from '../../gen/slotcast/v1/work.ts'
 import { checkText, kindOf } from '../arguments.ts'
@@ -72,6 +72,7 @@ export type ChildQueue<Input> = string | (Handle & { add(data: Input): unknown }
 
 export type Children<Input> = {
   readonly parent: { readonly queue: string; readonly id: string }
+  readonly parentFields: Readonly<Record<string, string>>
   readonly queue: ChildQueue<Input>
   readonly items: Iterable<Input>
   readonly options: ChildrenOptions<Input>
@@ -95,7 +96,7 @@ const UNNAMED: AddedJob = Object.freeze({ id: '', entryId: '', duplicate: false 
 /** @returns their results @throws ChildrenFailed; UsageError */
 export async function awaitChildren<Input>(
   ask: Ask,
-  { parent, queue, items, options }: Children<Input>,
+  { parent, parentFields, queue, items, options }: Children<Input>,
   settings: AddSettings | null,
 ): Promise<unknown[]> {
   NAMES.check(options)
@@ -116,7 +117,7 @@ export async function awaitChildren<Input>(
   const jobs: JobMessage[] = []
   for (const { job, message } of prepared) {
     if (to.schema !== null) await validate(job.fields[1] as string, to.schema)
-    jobs.push(withContent(message, await throughMiddleware(job, settings)))
+    jobs.push(inTraceOf(parentFields, withContent(message, await throughMiddleware(job, settings))))
   }
   const value = { queue: to.name, partitions: to.partitions, jobs, timeout }
   const answer = await ask({ $case: 'children', value })
@@ -168,6 +169,20 @@ function withContent(message: JobMessage, { fields: words }: PreparedJob): JobMe
       : [],
   )
   return { ...message, data: bytesAt(1), fields }
+}
+
+/** The trace goes on also if this worker records none, or its handler has not made the job's context active. */
+function inTraceOf(parent: Readonly<Record<string, string>>, child: JobMessage): JobMessage {
+  const { traceparent, tracestate } = parent
+  if (traceparent === undefined) return child
+  const trace = Object.entries({ ...(tracestate && { tracestate }), traceparent })
+  const hasOwn = child.fields.some(({ name }) => /^trace(?:parent|state)$/.test(String(name)))
+  if (hasOwn || child.fields.length + trace.length > FURTHER_FIELDS_MAX) return child
+  const fields = trace.map(([name, value]) => ({
+    name: Buffer.from(name),
+    value: Buffer.from(value),
+  }))
+  return { ...child, fields: [...child.fields, ...fields] }
 }
 
 function resultsOf({ outcomes, failure }: ChildOutcomes): unknown[] {

@@ -134,7 +134,8 @@ export class Job<Data> {
     items: Iterable<Input>,
     options: ChildrenOptions<Input> = {},
   ): Promise<Result[]> {
-    const children = { parent: { queue: this.queue, id: this.id }, queue, items, options }
+    const parent = { queue: this.queue, id: this.id }
+    const children = { parent, parentFields: this.fields, queue, items, options }
     return this.#call(name, ask => awaitChildren(ask, children, this.#settings))
   }
 

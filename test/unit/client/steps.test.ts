@@ -8,7 +8,9 @@ import { eventually } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
 const { work } = JobServiceService
-const JOB = { token: 't', queue: 'q', data: Buffer.from('1'), keepResult: true }
+const fieldOf = (name, value) => ({ name: Buffer.from(name), value: Buffer.from(value) })
+const TRACE = [fieldOf('tracestate', 'b=c'), fieldOf('traceparent', '00-a')]
+const JOB = { token: 't', queue: 'q', data: Buffer.from('1'), keepResult: true, fields: TRACE }
 
 /** The first call gets one job. @param onCell gets each request, with the number of its call of Work */
 function play(node, onCell, firstOf = _number => ({ servesCells: true })) {
@@ -55,6 +57,14 @@ test('a new call repeats an open request, whose parts begin again', () =>
     assert.equal(String(value), '[0,1]')
     const [first, ...rest] = seen.frames.flatMap(frame => frame.cells)
     assert.deepEqual(rest, [first])
+  }))
+
+test("children continue a trace that their parent's worker does not record", () =>
+  PlayedCluster.run(1, async cluster => {
+    const seen = play(cluster.node(1), ({ answer }) => answer('park', true))
+    await outcomeOf(cluster, seen, job => job.children('c', 'kids', ['a']))
+    const [request] = seen.frames.flatMap(frame => frame.cells)
+    assert.deepEqual(request.kind.value.jobs[0].fields, TRACE)
   }))
 
 test('an open request fails if the next node serves no cells', () =>

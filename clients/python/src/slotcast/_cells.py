@@ -11,7 +11,7 @@ from typing import Any
 from . import _clock
 from ._arguments import Name
 from ._attempt import Attempt
-from ._children import write_children
+from ._children import continue_trace, write_children
 from ._errors import ReplyError, SlotcastError, UnrecoverableError
 from ._generated.work_pb2 import CellAnswer, CellRequest, ChildOutcome, JobServiceWorkRequest, JobServiceWorkResponse
 from ._journal import Answer, Journal, QueueHandle
@@ -150,6 +150,7 @@ class _WorkersJournal(Journal):
 
     def _write_children(self, request: CellRequest, queue: QueueHandle | Name, jobs: list[NewJob]) -> None:
         write_children(request.children, self._cells.link, queue, jobs)
+        continue_trace(request.children, self._attempt.further_fields())
 
     def _start(self, step: Coroutine[Any, Any, object]) -> asyncio.Task[object]:
         async def paced() -> object:

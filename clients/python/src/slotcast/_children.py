@@ -1,9 +1,9 @@
 """Writes the children of a job into a request, by the same code as `add`."""
 
 from ._adding import Adder
-from ._arguments import Name, decode, name_of, text_name
+from ._arguments import Name, decode, encode, name_of, text_name
 from ._generated import job_pb2
-from ._generated.job_options import OWN_FIELDS
+from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
 from ._generated.work_pb2 import NewChildren
 from ._job import Format
 from ._journal import QueueHandle
@@ -39,6 +39,18 @@ def write_children(message: NewChildren, link: Link, queue: QueueHandle | Name, 
             around.leave(error)
             raise
         around.leave(None)
+
+
+def continue_trace(message: NewChildren, parent: dict[str, str]) -> None:
+    """The trace goes on also if this worker records none, or its handler has not made the job's context active."""
+    if "traceparent" not in parent:
+        return
+    trace = {name.encode(): encode(parent[name]) for name in ("tracestate", "traceparent") if name in parent}
+    for child in message.jobs:
+        has_own = any(each.name in (b"traceparent", b"tracestate") for each in child.fields)
+        if not has_own and len(child.fields) + len(trace) <= FURTHER_FIELDS_MAX:
+            for name, value in trace.items():
+                child.fields.add(name=name, value=value)
 
 
 def _write(message: job_pb2.NewJob, job: NewJob, fields: list[bytes]) -> None:
