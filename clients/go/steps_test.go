@@ -124,6 +124,48 @@ func TestACancellationEndsOpenRequests(t *testing.T) {
 	})
 }
 
+func TestAShutdownGivesUpARequestOnlyWhileNoNodeAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error { return job.Sleep(ctx, "nap", 1) })
+		defer p.job.ctx.cancel(ErrLeaseLost)
+		p.wakeDrain = newSignal()
+		go p.drain()
+		time.Sleep(time.Minute)
+		equal(t, p.job.ctx.Err(), nil)
+		p.reopen()
+		time.Sleep(time.Minute)
+		equal(t, context.Cause(p.job.ctx), ErrLeaseLost)
+	})
+}
+
+func TestASignalWithoutAValueIsTrueIfItsTypeCanBe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var got []any
+		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error {
+			flag, _, _ := WaitFor[bool](ctx, job, "a", 0)
+			text, ok, err := WaitFor[string](ctx, job, "b", 0)
+			got = []any{flag, text, ok, err}
+			return nil
+		})
+		for range 2 {
+			p.answer(p.asked()[0], &pb.CellAnswer{Answer: &pb.CellAnswer_Value{}})
+		}
+		equal(t, got, []any{true, "", true, nil})
+	})
+}
+
+func TestChildrenContinueATraceThatTheirParentsWorkerDoesNotRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parent := &pb.LeasedJob{Token: "t", Fields: []*pb.Field{{Name: []byte("traceparent"), Value: []byte("00-a")}}}
+		w, attempts := holding(t, parent)
+		w.servesCells = true
+		defer attempts[0].ctx.cancel(ErrLeaseLost)
+		go Children[int](t.Context(), Job[int]{attempt: attempts[0]}, "c", NewQueue[int](&Client{}, "kids", nil), []int{1}, nil)
+		synctest.Wait()
+		equal(t, fmt.Sprint(w.nextCells()[0].GetChildren().Jobs[0].Fields), fmt.Sprint(parent.Fields))
+	})
+}
+
 func TestANewCallRepeatsARequestWithoutAWholeAnswer(t *testing.T) {
 	part := func(first uint32, result string, more bool) *pb.CellAnswer {
 		outcomes := []*pb.ChildOutcome{{State: "done", Result: []byte(result)}}

@@ -150,6 +150,37 @@ def test_a_job_waits_for_a_step_in_another_thread(client: Client, name: str) -> 
     assert (job := queue.get("a")) and {cell.name: cell.value for cell in job.cells} == {"slow": 7, "go": None}
 
 
+def test_a_time_that_has_passed_is_over_and_an_infinite_timeout_is_none(client: Client, name: str) -> None:
+    def handle(job: slotcast.Job[float]) -> object:
+        job.sleep("until", job.data - time.time())
+        job.children("none", name, [], wait_timeout=-1)
+        return job.wait_for("late", timedelta(days=-1), default="timed out"), job.wait_for("go", math.inf)
+
+    queue = client.queue(name)
+    queue.add(time.time() + 0.2, id="a", keep_result=True)
+    queue.signal("a", "go", 7)
+    queue.work(handle, max_deliveries=1)
+    assert queue.wait("a", 10) == ["timed out", 7]
+
+
+def test_a_signal_without_a_value_is_true(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    queue.add(None, id="a", keep_result=True)
+    client.command("XJOB", "SIGNAL", name, "ID", "a", "go", "")
+    queue.work(lambda job: job.wait_for("go", 60))
+    assert queue.wait("a", 10) is True
+
+
+def test_children_continue_a_trace_that_their_parents_worker_does_not_record(either: Connect, name: str) -> None:
+    spans = Spans()
+    traced, plain = either(middleware=spans.middleware), either()
+    traced.do(traced.client.queue(name).add, None)
+    plain.do(plain.client.queue(name).work, lambda job: job.children("c", f"{name}-kids", [0]))
+    traced.do(traced.client.queue(f"{name}-kids").work, lambda job: None)
+    [send], [child] = spans.named(f"send {name}", 1), spans.named(f"process {name}-kids", 1)
+    assert child.context.trace_id == send.context.trace_id
+
+
 def test_a_bad_step_or_child_is_named(client: Client, name: str) -> None:
     calls: dict[str, Callable[[slotcast.Job[str]], object]] = {
         "the result of the step 'a' cannot be JSON": lambda job: job.step("a", lambda: math.nan),
@@ -249,3 +280,25 @@ async def test_a_closed_worker_ends_a_request_that_has_no_answer() -> None:
         await asyncio.to_thread(run, node.address)
     await soon(lambda: errors)
     assert "its worker was closed" in str(errors[0])
+
+
+async def test_close_does_not_wait_for_ever_for_the_answer_of_a_cluster_that_is_gone() -> None:
+    asked = asyncio.Event()
+
+    async def work(incoming: AsyncIterator[bytes], context: Any) -> AsyncIterator[bytes]:
+        async for raw in incoming:
+            if (frame := JobServiceWorkRequest.FromString(raw)).cells:
+                asked.set()
+            jobs = [{"token": "t", "queue": "q", "data": b"1"}] if frame.HasField("open") else []
+            yield JobServiceWorkResponse(jobs=jobs, serves_cells=True).SerializeToString()
+
+    handler: Any = grpc.stream_stream_rpc_method_handler(work)
+    async with fake_node(Work=handler) as node:
+        client = await aio.connect(node.address, deadline=0.3)
+        worker = client.queue("q").work(lambda job: job.sleep("a", 1))
+        await asked.wait()
+    try:
+        await asyncio.wait_for(worker.close(), 10)
+    finally:
+        await worker.close(0)
+        await client.close()
