@@ -219,7 +219,7 @@ export const OPTIONS = {
     kind: 'size',
     default: limits.commandBytesMax + MiB,
     range: [64 * KiB, limits.commandBytesMax + MiB],
-    doc: 'Largest message from a client. Larger ones get `RESOURCE_EXHAUSTED`. The libraries put many calls into one message, and need at least `2mb`. A worker also sends each set of children in one message, and is stuck if that is refused.',
+    doc: 'Largest message from a client. Larger ones get `RESOURCE_EXHAUSTED`. The libraries put many calls into one message, and need at least `2mb`. The limit does not apply to a worker, which sends each set of children in one message of up to 32 MiB.',
   },
   'cluster.storage.segment_bytes': {
     kind: 'size',

@@ -114,6 +114,10 @@ export class MessageReader {
     return this.#partial?.length ?? 0
   }
 
+  allow(bytesMax: number): void {
+    this.#bytesMax = bytesMax
+  }
+
   /** The sender has proved who it is. Its messages may have `bytesMax`, and get all their memory at once. */
   trust(bytesMax: number): void {
     this.#bytesMax = bytesMax

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { connect } from '../../src/client/index.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { HOSTILE, parkFamily } from '../support/parked-family.ts'
 import { until } from '../support/until.ts'
@@ -91,4 +92,19 @@ test('operators follow a family both ways, and signal its parent', { timeout: 12
     const { state, cells } = await api.ask('getJob', parent)
     assert.deepEqual([state, cells[1]?.value, cells[3]?.value], ['waiting', 'true', '[2]'])
   }),
+)
+
+test('a set of children may be larger than other messages', { timeout: 60_000 }, () =>
+  LocalCluster.run(
+    { nodes: 1, settings: { grpc: { message_bytes_max: '2mb' } } },
+    async cluster => {
+      const client = await connect(cluster.grpcAddress(1))
+      await using _ = { [Symbol.asyncDispose]: () => client.close({ flushMs: 0 }) }
+      const [imports, parts] = [client.queue('imports'), client.queue('parts')]
+      const items = Array(6).fill('x'.repeat(500_000))
+      parts.work(job => job.data.length)
+      imports.work(job => job.children('parts', parts, items))
+      assert.deepEqual(await imports.run(null, { waitMs: 20_000 }), Array(6).fill(500_000))
+    },
+  ),
 )

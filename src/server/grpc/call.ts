@@ -104,6 +104,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   readonly #encoding: string | undefined
   /** Memory of the call without messages. */
   readonly #ownBytes: number
+  #messageBytesMax: number
   readonly #reader: MessageReader
   readonly #deadline: NodeJS.Timeout | undefined
   /** For the message that is being read. Null: none has needed one. */
@@ -154,6 +155,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#ownBytes = CALL_BYTES
     for (const name of KEPT_HEADERS) this.#ownBytes += headers[name]?.length ?? 0
     const inflates = this.#encoding === 'gzip' || this.#encoding === 'deflate'
+    this.#messageBytesMax = client.messageBytesMax
     this.#reader = new MessageReader(client.messageBytesMax, this.#encoding, inflates)
     stream.on('data', (bytes: Buffer) => {
       if (this.#isEnded) return
@@ -305,6 +307,12 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#client.window?.watch(this.#stream)
   }
 
+  /** Lets the further messages of this call be larger than those of its client's other calls. */
+  allowMessages(bytesMax: number): void {
+    this.#messageBytesMax = Math.max(this.#messageBytesMax, bytesMax)
+    this.#reader.allow(this.#messageBytesMax)
+  }
+
   #endPermits(): void {
     this.#permit?.close()
     this.releasePermit()
@@ -312,9 +320,9 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
 
   /** Whether a message of `length` may be read now. If not, HTTP/2 holds the client back, or the call is refused. */
   #mayRead(length: number): boolean {
-    const { intake, messageBytesMax } = this.#client
+    const { intake } = this.#client
     const bytes = this.#reader.isCompressed
-      ? Math.min(length * INFLATION_MAX, messageBytesMax)
+      ? Math.min(length * INFLATION_MAX, this.#messageBytesMax)
       : length
     this.releasePermit()
     // Without a login nobody may make others wait.
@@ -389,14 +397,19 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
       this.#keptBytes += bytes
       return !this.isOver && this.#count()
     }
-    const { messageBytesMax } = this.#client
-    inflate(message, this.#encoding === 'gzip', messageBytesMax, grow, (refusal, inflated) => {
-      this.#isInflating = false
-      if (refusal === null) this.#inflated = inflated
-      else this.#giveUp(refusal)
-      // The call may have been paused meanwhile. Then the message waits for `resume`.
-      this.#readOn()
-    })
+    inflate(
+      message,
+      this.#encoding === 'gzip',
+      this.#messageBytesMax,
+      grow,
+      (refusal, inflated) => {
+        this.#isInflating = false
+        if (refusal === null) this.#inflated = inflated
+        else this.#giveUp(refusal)
+        // The call may have been paused meanwhile. Then the message waits for `resume`.
+        this.#readOn()
+      },
+    )
   }
 
   #emitSafely(event: 'end' | 'drain' | 'close'): void {

@@ -1,6 +1,7 @@
 // One JobService.Work: carries frames between a worker and its session (broker/jobs/work).
 
 import { status as codes } from '@grpc/grpc-js'
+import { limits } from '../../../base/limits.ts'
 import { ProtobufWriter } from '../../../base/protobuf-writer.ts'
 import type { NodeFrame, Outcome, WorkClient } from '../../../broker/jobs/work/frames.ts'
 import type { WorkSession } from '../../../broker/jobs/work/work-session.ts'
@@ -75,6 +76,8 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
       const work = this.#broker.jobs.work(this.#call, given, this)
       if (isError(work)) return work
       this.#work = work
+      // A worker repeats a request in each new call, so the refusal of its frame would stop it for good.
+      if (open.takesCells) this.#call.allowMessages(limits.commandBytesMax)
     }
     const outcomes = []
     let stacks = this.#stacksAllowed()
