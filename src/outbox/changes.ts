@@ -27,7 +27,7 @@ const QUEUE_CALLS_MAX = 256
 const QUEUE_REPEATS_MAX = 32
 const RETRY_MS: Ms = 1_000
 const RECHECK_MS: Ms = 100
-/** The question for earlier rows passes over the whole backlog, so a slow one is followed by so many times its length. */
+/** The question for earlier rows passes over the whole backlog, so a pause of so many times its length follows. */
 const CHECK_PAUSES = 4
 const SLOW_CHECK_MS: Ms = 50
 /** Jobs that wait for new changes hold up the next read for so long. */

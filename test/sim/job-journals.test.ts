@@ -170,6 +170,28 @@ for (const useTable of [true, false])
     assert.equal(runs, 2)
   })
 
+for (const tenant of [undefined, 't'])
+  test(`a signal by id goes to the parked job before the one that replace has added, with tenant ${tenant}`, () => {
+    const site = new HandlerSite('replace')
+    const got = []
+    site.work('q', function* ({ data }) {
+      got.push([data, yield waitFor('go')])
+    })
+    const add = data => site.start('a', data, { tenant, replace: true, order: 'a', delayMs: 10 })
+    add('old')
+    site.reaches('a', 'parked', { tenant })
+    add('new')
+    for (const value of [1, 2]) {
+      site.pass(200)
+      assert.equal(site.signal('a', 'go', value, { tenant }), 'accepted')
+    }
+    site.reaches('a', 'done', { tenant })
+    assert.deepEqual(got, [
+      ['old', 1],
+      ['new', 2],
+    ])
+  })
+
 test('an attempt that has lost its lease records nothing, and its late success does not end the job', () => {
   const site = new HandlerSite('fence')
   const settings = { leaseMs: 500, backoffMs: [1, 1] }

@@ -1,4 +1,5 @@
-// Finds the journals that travel with a queue's delayed jobs, dead letters and backlogs (machine/load/carried-journals.ts).
+// Finds the journals that travel with a queue's delayed jobs, dead letters and backlogs
+// (machine/load/carried-journals.ts).
 
 import type { KeyRecord } from '../../machine/keys/key-record.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'

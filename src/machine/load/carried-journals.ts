@@ -1,4 +1,5 @@
-// A restore sends delayed jobs, dead letters and backlogs with the rows of their journals, which belong into their queue.
+// A restore sends delayed jobs, dead letters and backlogs with the rows of their journals, which belong into their
+// queue.
 //
 // The queue's own copy has those rows too. But it may not be sent, and cannot tell which IDs such jobs get.
 

@@ -307,6 +307,13 @@ test('calls that stand end when their user is removed', async () => {
 
 // ── every command ─────────────────────────────────────────────────────────────
 
+const STANDS_IN = {
+  ...{ xaddmany: 'xadd', 'xjob|cell': 'xreadgroup', 'xjob|outcomes': 'xreadgroup' },
+  ...{ 'xjob|open': 'xnack', 'xjob|park': 'xnack', 'xjob|fill': 'xnack', 'xjob|seal': 'xnack' },
+  ...{ 'xjob|report': 'xnack', 'xjob|cells': 'xjob|get', 'xjob|letters': 'xjob|get' },
+  ...{ 'xjob|children': 'xjob|remove', 'xjob|sent': 'xjob|remove' },
+}
+
 test('every command needs a login and its right', () => {
   const index = new CommandIndex(COMMANDS, NODE_COMMANDS)
   const all = [...index.table.specs.values()].flatMap(spec =>
@@ -327,7 +334,7 @@ test('every command needs a login and its right', () => {
     )
     if (isOpen) continue
     // A command that stands for others has their rights instead of its own.
-    const other = facts.name === 'xaddmany' ? 'xadd' : 'xgroup|cfgset'
+    const other = STANDS_IN[facts.name] ?? 'xgroup|cfgset'
     const right = facts.standsFor === undefined ? facts.name : other
     setUser('most', 'allkeys', 'allchannels', '+@all', `-${right}`)
     const most = rig.client()

@@ -85,7 +85,7 @@ export class CellSender {
     return isOfOneCell(lane, error) ? null : this.#link.failed(error)
   }
 
-  /** One cell may have caused the error, so each gets a command of its own. Any other error has ended their attempts. */
+  /** One cell may have caused the error, so each gets its own command. Any other error ends their attempts. */
   #fail(lane: Lane, cells: readonly CellCommand[], error: ErrorReply): void {
     if (cells.length > 1 && isOfOneCell(lane, error))
       lane.waiting = cells.map(cell => [cell]).concat(lane.waiting)

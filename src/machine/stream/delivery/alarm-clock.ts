@@ -15,7 +15,7 @@ import { StoredRun } from '../extents/stored-run.ts'
 import type { Group } from '../groups/group.ts'
 import { tasksOfTable } from '../jobs/table/commands.ts'
 import { sweepLimits } from '../jobs/table/sweep.ts'
-import { cellsKeyOf, queueOfTable } from '../jobs/table/table-key.ts'
+import { unsentOfTable } from '../journal/letters.ts'
 import type { Route } from '../journal/unsent-letters.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -196,13 +196,11 @@ export class AlarmClock {
 
   /** @param key of a table @returns when to look again */
   #lookAfterLetters(keyspace: Keyspace, key: string, pass: Pass): Ms {
-    const queue = queueOfTable(key)
-    const stream = queue !== null && key === cellsKeyOf(queue) ? keyspace.inspect(queue) : null
-    const letters = stream?.type === 'stream' ? stream.queue?.letters : null
-    if (queue === null || !letters?.size) return Number.POSITIVE_INFINITY
-    const routes = letters.dueRoutes(pass.now)
+    const unsent = unsentOfTable(keyspace, key)
+    if (unsent === null) return Number.POSITIVE_INFINITY
+    const routes = unsent.letters.dueRoutes(pass.now)
     pass.looks += routes.length / ROUTES_A_LOOK
-    this.#machine.onLetters?.(keyspace.number, queue, routes)
+    this.#machine.onLetters?.(keyspace.number, unsent.queue, routes)
     return pass.now + LOST_MS
   }
 

@@ -33,7 +33,7 @@ export function isParkedHere(journals: Journals, group: Group, now: Ms): boolean
   return group.retryAtHere() > now && journals.hasParked(group.pending.id())
 }
 
-/** When the pending job `id` woke, or the nearest later time that is known. Infinity: it is parked. Null: it never was. */
+/** When the pending job `id` woke, or the nearest later time known. Infinity: it is parked. Null: it never was. */
 export function wokeAtOf(inGroup: InGroup, id: StreamId, now: Ms): Ms | null {
   const { stream, group } = inGroup
   const journals = journalsIn(inGroup)

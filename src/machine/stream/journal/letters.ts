@@ -8,8 +8,10 @@
 
 import { slotOfKey } from '../../../base/slot.ts'
 import type { Ms } from '../../../base/types.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import { queueStateOf } from '../jobs/queue-state.ts'
+import { cellsKeyOf, queueOfTable } from '../jobs/table/table-key.ts'
 import { formatId, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { Children } from './cell.ts'
 import { cellTableOf, newRecord, openCellTable, RECORD_BYTES, takesRoom } from './cell-table.ts'
@@ -27,6 +29,17 @@ type OnQueue = Pick<DeliveryStep, 'state' | 'key' | 'stream' | 'at'>
 
 export function letterIdOf(key: StreamId): string {
   return `@${formatId(key)}`
+}
+
+/** @returns null: `key` is no table of cells, or its queue has sent all its letters */
+export function unsentOfTable(
+  state: Keyspace,
+  key: string,
+): { readonly queue: string; readonly letters: UnsentLetters } | null {
+  const queue = queueOfTable(key)
+  const stream = queue !== null && key === cellsKeyOf(queue) ? state.inspect(queue) : null
+  const letters = stream?.type === 'stream' ? stream.queue?.letters : null
+  return queue !== null && letters?.size ? { queue, letters } : null
 }
 
 /** @returns no words if the text is not that of a letter */

@@ -1,15 +1,23 @@
 // Gives a job a signal. The job may be anywhere: the cell stays until its handler asks for it.
 
 import { type ApplyContext, isError } from '../../command.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { TaskBudget } from '../delivery/step.ts'
 import { targetOf } from '../delivery/target.ts'
 import { isReplayed } from '../jobs/actions.ts'
+import { WORKERS } from '../jobs/format.ts'
 import type { FoundJob, JobQueue } from '../jobs/job-queue.ts'
+import type { JobLocation } from '../jobs/job-record.ts'
+import { inspectStreamAt } from '../jobs/queue-keys.ts'
+import { JobTable } from '../jobs/table/job-table.ts'
+import { isFinished } from '../jobs/table/table-record.ts'
+import { laneOf } from '../tenants/lining.ts'
+import { scopedIdOf, tenantOf } from '../tenants/names.ts'
 import { cellTableOf, RECORD_BYTES, takesRoom } from './cell-table.ts'
 import { otherKind } from './errors.ts'
-import { Journal } from './journal.ts'
-import { JOURNAL_BYTES, placeOf } from './journals.ts'
+import { Journal, journalsOf } from './journal.ts'
+import { inQueue, JOURNAL_BYTES, placeOf } from './journals.ts'
 import { wake } from './parking.ts'
 
 /** See `JobServiceSignalResponse` in job_service.proto. */
@@ -49,4 +57,25 @@ export function signalJob(
   journal.put(cell, at)
   wake(step, journal, cell)
   return cell.isTimedOut ? 'late' : 'accepted'
+}
+
+/**
+ * A job that `replace` has added takes the `id` of one that has begun, and waits behind it. A signal by that `id` goes
+ * to the earlier job, or both would wait for ever. This changes nothing, so forecasts use it.
+ *
+ * @returns the earlier job; null: there is none
+ */
+export function begunNamesakeOf(state: Keyspace, queue: string, id: string): JobLocation | null {
+  const record = journalsOf(state, queue)?.size ? JobTable.of(state, queue)?.find(id) : null
+  if (!record?.replaces || isFinished(record)) return null
+  const stream = inspectStreamAt(state, queue, 'queue')
+  const management = stream?.groups.get(WORKERS)?.management
+  const stored = inspectStreamAt(state, queue, record.location)?.get(record.entryId)
+  if (!stream || !management?.lanes || !stored) return null
+  const { lanes, settings } = management
+  const lane = laneOf(lanes, stored, settings.orderBy, tenantOf(stored))
+  const entryId = lane === null ? null : lanes.headOf(lane)
+  if (entryId === null || journalsOf(state, queue)?.has(inQueue(entryId)) !== true) return null
+  const first = stream.get(entryId)
+  return first !== null && scopedIdOf(first) === id ? { location: 'queue', entryId } : null
 }

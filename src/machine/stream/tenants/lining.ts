@@ -20,7 +20,12 @@ export const LINED_MAX = 4 * limits.deliveryTasksMax
 export const LINED_BYTES_MAX = 4 * limits.deliveryBytesMax
 
 /** An ordering key belongs to its tenant. */
-function laneOf(lanes: Lanes, entry: EntryFields, orderBy: string, tenant: string): number | null {
+export function laneOf(
+  lanes: Lanes,
+  entry: EntryFields,
+  orderBy: string,
+  tenant: string,
+): number | null {
   const order = hashOf(lanes, entry, orderBy)
   if (order === null || tenant === '') return order
   // The XOR of both hashes would be 0 for every tenant whose ordering key is its name.

@@ -27,7 +27,8 @@ type Job = { readonly key: string; readonly entry: string; readonly id: string; 
 
 const sent = (keys: readonly PastKey[]): Backup =>
   keys.map(({ record, journals }) => [record.key, sentOf(withJournals(record.value, journals))])
-const texts = (reply: unknown): string[] => (reply as string[]).map(each => each.replace(/^\+/, ''))
+const texts = (reply: unknown): string[] =>
+  (reply as string[]).map(each => String(each).replace(/^\+/, ''))
 
 /** The value of each cell is the id of its job. */
 class Queue extends LoadingShard {

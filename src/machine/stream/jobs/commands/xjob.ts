@@ -45,7 +45,7 @@ import { cellsCommand, journalFields } from '../../journal/commands/showing.ts'
 import { valueFault } from '../../journal/errors.ts'
 import { Journal, journalsOf } from '../../journal/journal.ts'
 import { placeOf } from '../../journal/journals.ts'
-import { signalJob } from '../../journal/signals.ts'
+import { begunNamesakeOf, signalJob } from '../../journal/signals.ts'
 import { MIN_ID } from '../../stream-id.ts'
 import { parseTenant, tenantCommand } from '../../tenants/commands.ts'
 import { settingsFor } from '../../tenants/limits.ts'
@@ -288,9 +288,14 @@ function parseSignal(argv: Argv): Signal | ErrorReply {
   return valueFault(argv.length(i + 1)) ?? { key, job, name, value: argv.latin1(i + 1) }
 }
 
+function addresseeOf(state: Keyspace, named: Named): JobSelector | ErrorReply {
+  const job = currentOf(state, named, JOURNAL_LEVEL)
+  return typeof job === 'string' ? (begunNamesakeOf(state, named.key, job) ?? job) : job
+}
+
 /** It changes nothing, so forecasts use it. */
 function locationFor(state: Keyspace, named: Named): JobLocation | null {
-  const job = currentOf(state, named, JOURNAL_LEVEL)
+  const job = addresseeOf(state, named)
   if (isError(job)) return null
   return typeof job === 'string' ? inspectRecord(state, named.key, job) : job
 }
@@ -322,7 +327,7 @@ const signal = command<Signal>('xjob|signal', {
   apply(state, args, at) {
     const queue = at.level < JOURNAL_LEVEL ? notUpgraded : open(state, args, at)
     if (isError(queue)) return queue
-    const selector = currentOf(state, args, at.level)
+    const selector = addresseeOf(state, args)
     const outcome = isError(selector) ? selector : signalJob(queue, queue.find(selector), args, at)
     return isError(outcome) ? outcome : text(outcome)
   },
