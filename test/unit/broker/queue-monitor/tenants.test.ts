@@ -1,7 +1,7 @@
 // What the reports and the metrics tell of queues with tenants.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { afterEach, test } from 'node:test'
 import { crc32 } from '@node-rs/crc32'
 import { LEVELS } from '../../../../src/base/level.ts'
 import { limits } from '../../../../src/base/limits.ts'
@@ -17,11 +17,13 @@ const WINDOW = 4
 /** It is longer than the threshold. */
 const LONG_S = 45
 
-windowLimits.jobs = WINDOW
+const USUAL = { ...windowLimits }
+afterEach(() => Object.assign(windowLimits, USUAL))
 
 class TenantsRig extends QueueRig {
   constructor(partitions?: number) {
     super(LEVELS.max)
+    windowLimits.jobs = WINDOW
     this.broker.queues.start()
     const caller = { account: this.asker.session.account, address: 'test:1', database: 0 }
     const request = { queue: 'mail', partitions, settings: { leaseMs: HOUR } }
