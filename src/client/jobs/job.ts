@@ -11,7 +11,7 @@ import {
   type ChildQueue,
   type ChildrenOptions,
 } from './children.ts'
-import type { Ask } from './journal.ts'
+import type { Ask, Journal } from './journal.ts'
 import { jsonBytesOf } from './payload.ts'
 import { awaitSignal, runStep, type Stored, sleepFor, type WaitForOptions } from './steps.ts'
 
@@ -102,7 +102,7 @@ export class Job<Data> {
    * @returns the stored JSON, also the first time
    */
   step<Result>(name: string, work: () => Result): Promise<Stored<Awaited<Result>>> {
-    return this.#call(name, ask => runStep(ask, name, work))
+    return this.#call(name, (ask, journal) => runStep(ask, journal, name, work))
   }
 
   /** Parks the job until `ms` after the first call with this name. Then its handler runs again from the start. */
@@ -139,7 +139,10 @@ export class Job<Data> {
     return this.#call(name, ask => awaitChildren(ask, children, this.#settings))
   }
 
-  #call<Result>(name: string, run: (ask: Ask) => Promise<unknown>): Promise<Result> {
+  #call<Result>(
+    name: string,
+    run: (ask: Ask, journal: Journal) => Promise<unknown>,
+  ): Promise<Result> {
     // The broker judges the length of a name.
     if (name !== '') checkText('the name of a step or a wait', name ?? '')
     return this.#attempt.openJournal().call(name, run) as Promise<Result>

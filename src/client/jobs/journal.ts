@@ -1,5 +1,6 @@
 // The steps and waits of one attempt (docs/steps.md), as requests for cells. The broker has all their rules.
 
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { limits } from '../../base/limits.ts'
 import {
   type CellAnswer,
@@ -11,6 +12,9 @@ import { ProtocolError, ReplyError, UnrecoverableError } from '../errors.ts'
 
 /** More than the token, the tags and the lengths of a request take in a frame. */
 const OVERHEAD_BYTES = 1024
+
+/** Each step whose function is running here collects the names that the calls inside it may park for. */
+const enclosingSteps = new AsyncLocalStorage<readonly Set<string>[]>()
 
 type Question = NonNullable<CellRequest['kind']>
 export type Answer = Exclude<NonNullable<CellAnswer['answer']>, { $case: 'error' }>
@@ -81,17 +85,27 @@ export class Journal {
   }
 
   /** Runs one call of the handler. Its error is never unhandled, since a handler may not get to await it. */
-  call<T>(name: string, run: (ask: Ask) => Promise<T>): Promise<T> {
+  call<T>(name: string, run: (ask: Ask, journal: Journal) => Promise<T>): Promise<T> {
     this.#calls += 1
     const request = { token: this.#token, call: this.#calls, name }
     const [awaited] = this.parkedFor
+    for (const names of enclosingSteps.getStore() ?? []) names.add(awaited ?? name)
     const result =
       awaited === undefined
-        ? run(kind => this.#ask({ ...request, kind }))
+        ? run(kind => this.#ask({ ...request, kind }), this)
         : Promise.reject(new Parked(awaited))
     const forget = (): boolean => this.#running.delete(ended)
     const ended: Promise<unknown> = result.then(forget, forget)
     this.#running.add(ended)
+    return result
+  }
+
+  /** A step parks with any call inside it, or a function that catches `Parked` would store its fallback for good. */
+  async insideStep(work: () => unknown): Promise<unknown> {
+    const names = new Set<string>()
+    const result = await enclosingSteps.run([...(enclosingSteps.getStore() ?? []), names], work)
+    const awaited = this.parkedFor.find(name => names.has(name))
+    if (awaited !== undefined) throw new Parked(awaited)
     return result
   }
 

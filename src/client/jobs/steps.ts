@@ -4,7 +4,7 @@ import { checkText } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { UnrecoverableError, UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
-import type { Answer, Ask } from './journal.ts'
+import type { Answer, Ask, Journal } from './journal.ts'
 import { jsonBytesOf, jsonOf, reasonOf } from './payload.ts'
 
 const SIGNAL_BYTES_MAX = 1024 * 1024
@@ -27,11 +27,17 @@ export type SignalOutcome = 'accepted' | 'duplicate' | 'late'
 
 const WAIT_NAMES = new OptionNames<WaitForOptions>('waitFor', { timeoutMs: true })
 
-export async function runStep(ask: Ask, name: string, work: () => unknown): Promise<unknown> {
+export async function runStep(
+  ask: Ask,
+  journal: Journal,
+  name: string,
+  work: () => unknown,
+): Promise<unknown> {
   if (typeof work !== 'function') throw new UsageError('step takes a name and a function')
   const known = await ask({ $case: 'step', value: true })
   if (known.$case !== 'empty') return valueIn(known)
-  return valueIn(await ask({ $case: 'result', value: resultBytesOf(name, await work()) }))
+  const result = await journal.insideStep(work)
+  return valueIn(await ask({ $case: 'result', value: resultBytesOf(name, result) }))
 }
 
 export async function sleepFor(ask: Ask, ms: number): Promise<void> {

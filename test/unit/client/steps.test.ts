@@ -95,6 +95,25 @@ test('large results have frames of their own, and the outcome names all cells th
     assert.deepEqual(results.map(each => each.length).filter(Boolean), [1, 1])
   }))
 
+test('a step parks with a call inside it even if its function catches that, unlike a step beside it', () =>
+  PlayedCluster.run(1, async cluster => {
+    const stored = []
+    const seen = play(cluster.node(1), ({ request: { name, kind }, answer }) => {
+      if (kind.$case !== 'result') return answer(kind.$case === 'step' ? 'empty' : 'park', true)
+      stored.push(name)
+      answer('value', kind.value)
+    })
+    const outcome = await outcomeOf(cluster, seen, job => {
+      const orFallback = call => call.catch(() => 'fallback')
+      const inner = () => orFallback(job.children('kids', 'q', [1]))
+      const outer = job.step('outer', () => orFallback(job.step('inner', inner)))
+      void job.step('beside', () => orFallback(outer))
+      void job.step('late', () => orFallback(outer.catch(() => job.sleep('never asked for', 1))))
+    })
+    assert.deepEqual(outcome, { $case: 'parked', value: { cells: ['kids'] } })
+    assert.deepEqual(stored, ['beside'])
+  }))
+
 test('a cancellation ends an open request, and later ones', () =>
   PlayedCluster.run(1, async cluster => {
     const cancelled = [{ token: JOB.token, reason: 'removed' }]
