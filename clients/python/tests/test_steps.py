@@ -150,6 +150,42 @@ def test_a_job_waits_for_a_step_in_another_thread(client: Client, name: str) -> 
     assert (job := queue.get("a")) and {cell.name: cell.value for cell in job.cells} == {"slow": 7, "go": None}
 
 
+def test_a_step_parks_with_a_call_inside_it_even_if_its_function_catches_that(either: Connect, name: str) -> None:
+    def in_thread(job: slotcast.Job[None]) -> object:
+        def inner() -> object:
+            with contextlib.suppress(slotcast.Parked):
+                return job.wait_for("go")
+            return "fallback"
+
+        def outer() -> object:
+            with contextlib.suppress(slotcast.Parked):
+                return job.step("inner", inner)
+            return "fallback"
+
+        return job.step("outer", outer)
+
+    async def in_task(job: aio.Job[None]) -> object:
+        async def inner() -> object:
+            with contextlib.suppress(slotcast.Parked):
+                return await job.wait_for("go")
+            return "fallback"
+
+        async def outer() -> object:
+            with contextlib.suppress(slotcast.Parked):
+                return await job.step("inner", inner)
+            return "fallback"
+
+        return await job.step("outer", outer)
+
+    api = either()
+    queue = api.client.queue(name)
+    api.do(queue.add_many, [NewJob(None, id="a", keep_result=True)])
+    api.do(queue.work, in_task if api.is_async else in_thread)
+    until(lambda: api.do(queue.get, "a").waits_for)
+    api.do(queue.signal, "a", "go", 7)
+    assert api.do(queue.wait, "a", 10) == 7
+
+
 def test_a_time_that_has_passed_is_over_and_an_infinite_timeout_is_none(client: Client, name: str) -> None:
     def handle(job: slotcast.Job[float]) -> object:
         job.sleep("until", job.data - time.time())

@@ -10,6 +10,7 @@ import math
 import os
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from concurrent.futures import Future
+from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, Protocol, TypedDict
@@ -27,6 +28,9 @@ from ._settings import refuse_options
 Answer = CellAnswer | Exception
 
 _PARKED = "the job is parked, and its handler runs again when the wait is over"
+
+# Each step whose function is running here collects the names that the calls inside it may park for.
+_ENCLOSING_STEPS: ContextVar[tuple[set[str], ...]] = ContextVar("slotcast_steps", default=())
 
 
 class QueueHandle(Protocol):
@@ -124,7 +128,9 @@ class Journal:
         with self._running():
             request.step = True
             if (answer := answer_in_thread(self._ask(request))).empty:
-                if inspect.iscoroutine(result := function()):
+                with self._inside_step():
+                    result = function()
+                if inspect.iscoroutine(result):
                     result.close()
                     raise TypeError("an async step needs slotcast.aio.connect()")
                 answer = answer_in_thread(self._store(request, result))
@@ -171,7 +177,9 @@ class Journal:
         try:
             request.step = True
             if (answer := _checked(await asyncio.wrap_future(self._ask(request)))).empty:
-                answer = _checked(await asyncio.wrap_future(self._store(request, await complete(function()))))
+                with self._inside_step():
+                    result = await complete(function())
+                answer = _checked(await asyncio.wrap_future(self._store(request, result)))
         except (KeyboardInterrupt, GeneratorExit):
             raise
         except BaseException as error:
@@ -188,8 +196,25 @@ class Journal:
     def _request(self, name: str) -> CellRequest:
         if not isinstance(name, str):
             raise TypeError(f"the name must be a str, not {type(name).__name__}")
-        self._raise_if_parked()
+        awaited = self.parked[:1]
+        for names in _ENCLOSING_STEPS.get():
+            names.update(awaited or [name])
+        if awaited:
+            raise Parked(_PARKED)
         return CellRequest(call=next(self._numbers), name=name)
+
+    @contextlib.contextmanager
+    def _inside_step(self) -> Iterator[None]:
+        """A step parks with any call inside it, or a function that catches Parked would store its fallback for good."""
+        names: set[str] = set()
+        token = _ENCLOSING_STEPS.set((*_ENCLOSING_STEPS.get(), names))
+        try:
+            yield
+        finally:
+            with contextlib.suppress(ValueError):  # the collector closes an abandoned task in another context
+                _ENCLOSING_STEPS.reset(token)
+        if not names.isdisjoint(self.parked):
+            raise Parked(_PARKED)
 
     def _store(self, step: CellRequest, result: object) -> Future[Answer]:
         try:
