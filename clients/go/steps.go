@@ -4,7 +4,9 @@ package slotcast
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -37,6 +39,20 @@ type cellCall struct {
 	cellSource
 	number uint32
 	name   string
+	inside *runningStep // nil unless a step's function has made the call
+}
+
+// runningStep is in the context of a step's function, under the step's cellSource. A step parks with any call inside
+// it, or a function that drops ErrParked would record its fallback for good.
+type runningStep struct {
+	outer    *runningStep
+	isParked atomic.Bool
+}
+
+func (s *runningStep) park() {
+	for ; s != nil; s = s.outer {
+		s.isParked.Store(true)
+	}
 }
 
 func (j Job[T]) beginCall(ctx context.Context, name string) (call cellCall, err error) {
@@ -51,7 +67,11 @@ func (j Job[T]) beginCall(ctx context.Context, name string) (call cellCall, err 
 	} else {
 		call.cellSource = new(testjob.Journal)
 	}
+	call.inside, _ = ctx.Value(call.cellSource).(*runningStep)
 	if call.number, err = call.Begin(); err != nil {
+		if errors.Is(err, ErrParked) {
+			call.inside.park()
+		}
 		return call, err
 	}
 	if call.name, err = name, context.Cause(ctx); !utf8.ValidString(name) {
@@ -70,6 +90,7 @@ func (c cellCall) ask(ctx context.Context, request *pb.CellRequest) (*pb.CellAns
 	case err != nil:
 		return nil, err
 	case answer.GetPark():
+		c.inside.park()
 		return nil, ErrParked
 	case answer.GetError() == nil:
 		return answer, nil
@@ -94,8 +115,10 @@ func (j Job[T]) askOnce(ctx context.Context, name string, request *pb.CellReques
 //
 // If the function fails, nothing is recorded and Step returns its error. It can also run again if a worker dies before
 // the result is recorded. An attempt may use each name once, for a step, a sleep, a signal or children.
+//
+// If a call with the function's context parks, nothing is recorded either, even if the function drops [ErrParked].
 func Step[R, T any](ctx context.Context, job Job[T], name string, run func(context.Context) (R, error)) (R, error) {
-	stored, err := job.step(ctx, name, func() ([]byte, error) {
+	stored, err := job.step(ctx, name, func(ctx context.Context) ([]byte, error) {
 		result, err := run(ctx)
 		if err != nil {
 			return nil, err
@@ -114,11 +137,11 @@ func Step[R, T any](ctx context.Context, job Job[T], name string, run func(conte
 
 // Step is the function [Step] for work that has no result.
 func (j Job[T]) Step(ctx context.Context, name string, run func(context.Context) error) error {
-	_, err := j.step(ctx, name, func() ([]byte, error) { return nil, run(ctx) })
+	_, err := j.step(ctx, name, func(ctx context.Context) ([]byte, error) { return nil, run(ctx) })
 	return err
 }
 
-func (j Job[T]) step(ctx context.Context, name string, run func() ([]byte, error)) ([]byte, error) {
+func (j Job[T]) step(ctx context.Context, name string, run func(context.Context) ([]byte, error)) ([]byte, error) {
 	call, err := j.beginCall(ctx, name)
 	if err != nil {
 		return nil, err
@@ -128,7 +151,11 @@ func (j Job[T]) step(ctx context.Context, name string, run func() ([]byte, error
 	if !answer.GetEmpty() {
 		return answer.GetValue(), err
 	}
-	result, err := run()
+	running := &runningStep{outer: call.inside}
+	result, err := run(context.WithValue(ctx, call.cellSource, running))
+	if running.isParked.Load() {
+		return nil, ErrParked
+	}
 	if err != nil {
 		return nil, err
 	}

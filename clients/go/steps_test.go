@@ -104,6 +104,38 @@ func TestAnOutcomeWaitsForStepsAndRequestsThatTheHandlerHasLeft(t *testing.T) {
 	})
 }
 
+func TestAStepParksWithACallInsideItEvenIfItsFunctionDropsTheError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var inner, late error
+		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error {
+			go func() {
+				late = job.Step(ctx, "late", func(ctx context.Context) error {
+					time.Sleep(time.Minute)
+					job.Sleep(ctx, "never asked for", time.Hour)
+					return nil
+				})
+			}()
+			return job.Step(ctx, "outer", func(ctx context.Context) error {
+				inner = job.Step(ctx, "inner", func(ctx context.Context) error {
+					job.Sleep(ctx, "nap", time.Hour)
+					return nil
+				})
+				return nil
+			})
+		})
+		defer p.job.ctx.cancel(ErrLeaseLost)
+		for _, request := range p.asked() {
+			p.answer(request, isEmpty)
+		}
+		p.answer(p.asked()[0], isEmpty)
+		p.answer(p.asked()[0], parks)
+		time.Sleep(time.Hour)
+		equal(t, len(p.asked()), 0)
+		equal(t, []error{inner, late}, []error{ErrParked, ErrParked})
+		equal(t, p.job.outcome.GetParked().GetCells(), []string{"nap"})
+	})
+}
+
 func TestAStrayErrParkedIsAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := play(t, Middleware{}, func(context.Context, Job[int]) error { return ErrParked })
