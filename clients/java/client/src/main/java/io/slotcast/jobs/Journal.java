@@ -22,6 +22,8 @@ final class Journal {
   private final Attempt<?> attempt;
   private final Attempt.Host host;
   private final Json json;
+  /** It is set while a step's function runs in this thread, and is true once a call inside that has parked. */
+  private final ThreadLocal<@Nullable Boolean> hasParkedInStep = new ThreadLocal<>();
 
   // The journal's own lock guards these fields.
   private final Set<String> parkedAt = new LinkedHashSet<>();
@@ -45,7 +47,7 @@ final class Journal {
     var request = CellRequest.newBuilder().setName(Values.nameOrEmpty("the name", name)).setToken(attempt.token());
     synchronized (this) {
       if (isClosed) throw new IllegalStateException("the call " + name + " comes after the end of the " + attempt);
-      if (isParked()) throw parking();
+      if (isParked()) throw inStep(parking());
       request.setCall(++calls);
       running++;
     }
@@ -61,9 +63,29 @@ final class Journal {
   <R, E extends Exception> @Nullable R step(String name, JavaType type, StepFunction<?, E> function) throws E {
     return call(name, request -> {
       CellAnswer answer = ask(request.setStep(true));
-      if (!answer.hasValue()) answer = ask(request.setResult(encode(name, function.run(), type)));
+      if (!answer.hasValue()) answer = ask(request.setResult(encode(name, runInside(function), type)));
       return read("the result of the step " + name, answer.getValue(), type);
     });
+  }
+
+  /** A step parks with any call inside it, or a function that catches the parking would store its fallback for good. */
+  private <E extends Exception> @Nullable Object runInside(StepFunction<?, E> function) throws E {
+    Boolean outer = hasParkedInStep.get();
+    hasParkedInStep.set(false);
+    try {
+      Object result = function.run();
+      if (Boolean.TRUE.equals(hasParkedInStep.get())) throw parking();
+      return result;
+    } finally {
+      // A step inside another one leaves its mark for that.
+      if (outer == null) hasParkedInStep.remove();
+      else if (outer) hasParkedInStep.set(true);
+    }
+  }
+
+  private ParkedException inStep(ParkedException parked) {
+    if (hasParkedInStep.get() != null) hasParkedInStep.set(true);
+    return parked;
   }
 
   private ByteString encode(String name, @Nullable Object result, JavaType type) {
@@ -89,7 +111,7 @@ final class Journal {
     // An interrupt must not drop a step's result. A cancellation ends this wait by the answer null.
     CellAnswer answer = question.answer.join();
     if (answer == null) throw new CancellationException(attempt.whyCancelled());
-    if (answer.hasPark()) throw park(request.getName());
+    if (answer.hasPark()) throw inStep(park(request.getName()));
     if (!answer.hasError()) return answer;
     ReplyException error = Errors.of(answer.getError());
     throw answer.getPermanent() ? new UnrecoverableException(error.getMessage(), error) : error;

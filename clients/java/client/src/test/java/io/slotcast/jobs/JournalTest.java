@@ -152,6 +152,22 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   }
 
   @Test
+  void aStepParksWithACallInsideItEvenIfItsFunctionCatchesThat() throws InterruptedException {
+    start(job -> job.step("outer", String.class, () -> {
+      assertThrows(ParkedException.class, () -> job.step("inner", String.class, () -> {
+        assertThrows(ParkedException.class, () -> job.sleep("nap", HOUR));
+        return "fallback";
+      }));
+      return "fallback";
+    }));
+    answer(requests.take(), empty());
+    answer(requests.take(), empty());
+    answer(requests.take(), CellAnswer.newBuilder().setPark(true));
+    assertNull(requests.poll(200, TimeUnit.MILLISECONDS));
+    assertEquals(List.of("nap"), outcomes.take().getParked().getCellsList());
+  }
+
+  @Test
   void aJobParksAfterItsRunningStepsHoweverItsHandlerEnds() throws InterruptedException {
     var began = new CompletableFuture<Job<?>>();
     var mayEnd = new CompletableFuture<Integer>();
