@@ -24,9 +24,11 @@ export class Backup {
     this.#stage = stage
     this.takenAt = timeline.now
     timeline.tell('', 'a backup is taken')
-    for (const { machine } of replicas.filter(({ shard, isLeader }) => shard > 0 && isLeader))
+    for (const { machine, shard } of replicas.filter(each => each.shard > 0 && each.isLeader))
       for (const past of pastKeys(restored(snapshotBytes(machine)), ALL_SLOTS, filter)) {
         const { key, value, expiry } = past.record
+        // A shard keeps the keys of a slot for a while after it has moved, and a backup leaves those out.
+        if (scenario.cluster.map.ownerOf(slotOfKey(key)) !== shard) continue
         const { type, parts } = sentOf(withJournals(value, past.journals))
         const frames = framesOf(writer => {
           writer.key(0, Buffer.from(key), `stored ${type}`, expiry, 'join')
