@@ -1125,7 +1125,8 @@ type CellRequest_Result struct {
 }
 
 type CellRequest_Sleep struct {
-	// Sleeps for this time from the first request on. The answer is `empty` once it is over.
+	// Sleeps for this time from the first request on. The answer is `empty` once it is over. Here and in
+	// the timeouts below, a negative time counts as zero.
 	Sleep *durationpb.Duration `protobuf:"bytes,6,opt,name=sleep,proto3,oneof"`
 }
 
