@@ -121,7 +121,7 @@ export const journalBugs: readonly Planted[] = [
         to: 'useTable: true, isBatch: true, rememberMs: 1 }',
       },
     ],
-    caughtBy: { ...MODEL, likely: 89 },
+    caughtBy: { ...MODEL, likely: 95 },
   },
   {
     name: 'removal-spares-grandchildren',
