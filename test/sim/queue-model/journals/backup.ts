@@ -43,19 +43,22 @@ export class Backup {
   restore(queues: readonly string[]): void {
     const { scenario, timeline, caller, prng } = this.#stage
     const deadline = timeline.now + RESTORE_MS_MAX
-    const load = (node: number, ...words: (string | Buffer)[]): unknown => {
-      const client = new RedisClient(scenario, node)
+    const load = (nodeOf: () => number, ...words: (string | Buffer)[]): unknown => {
+      const client = new RedisClient(scenario, nodeOf())
       const reply = client.ask(['SLOTCAST', 'LOAD', ...words] as string[])
       client.leave()
       if (typeof reply !== 'string' || !reply.startsWith('-')) return reply
-      // A shard begins a load a moment after the cluster has.
-      if (!reply.startsWith('-TRYAGAIN') || timeline.now > deadline) throw new Error(reply)
+      // A shard begins a load a moment after the cluster has, and its leader may change for the balance.
+      if (!/^-(TRYAGAIN|MOVED) /.test(reply) || timeline.now > deadline) throw new Error(reply)
       scenario.pass(50)
-      return load(node, ...words)
+      return load(nodeOf, ...words)
     }
     const fieldOf = (reply: unknown, name: string): unknown =>
       (reply as unknown[])[(reply as unknown[]).indexOf(name) + 1]
-    const begun = fieldOf(load(caller.anyNode(), 'BEGIN', 'restore-model', 'SHARED'), 'load')
+    const begun = fieldOf(
+      load(() => caller.anyNode(), 'BEGIN', 'restore-model', 'SHARED'),
+      'load',
+    )
     const [id, attempt] = [`${fieldOf(begun, 'id')}`, `${fieldOf(begun, 'attempt')}`]
     const puts = new Map<number, number>()
     for (const { key, frames } of this.#keys) {
@@ -63,9 +66,9 @@ export class Backup {
       const shard = scenario.cluster.map.ownerOf(slotOfKey(key))
       puts.set(shard, (puts.get(shard) ?? 0) + 1)
       timeline.tell('', `${key} is restored`)
-      load(scenario.leader(key), 'PUT', id, attempt, `${shard}`, `${puts.get(shard)}`, frames)
+      load(() => scenario.leader(key), 'PUT', id, attempt, `${shard}`, `${puts.get(shard)}`, frames)
       scenario.pass(prng.pick([0.01, 0.01, 20]))
     }
-    load(caller.anyNode(), 'END', id)
+    load(() => caller.anyNode(), 'END', id)
   }
 }
