@@ -156,7 +156,7 @@ export class Changes {
       if (change.state !== 'settled') this.#forget(change)
   }
 
-  /** Those that have been due for longest come first, and new ones before all. */
+  /** New changes come first, and then those that have been due for longest. */
   #firstOfJobs(state: Change['state'], dueBy: Ms): Change[] {
     const found: Change[] = []
     for (const [first] of this.#jobs.values())

@@ -43,7 +43,7 @@ export type ChildOutcome = {
 
 /** Not all children are done. Unless the handler catches this error, its job becomes a dead letter at once. */
 export class ChildrenFailed extends UnrecoverableError {
-  /** Those of all children, in the order of their data. */
+  /** The outcomes of all children, in the order of their data. */
   readonly outcomes: readonly ChildOutcome[]
 
   constructor(message: string, outcomes: readonly ChildOutcome[]) {

@@ -47,9 +47,9 @@ export class Journal {
   readonly parkedFor: string[] = []
   readonly #token: string
   readonly #changed: () => void
-  /** By the numbers of their calls. */
+  /** The open requests, by the numbers of their calls. */
   readonly #open = new Map<number, OpenRequest>()
-  /** Those that the present call of Work has not sent. */
+  /** The open requests that the present call of Work has not sent. */
   #unsent: OpenRequest[] = []
   /** The calls that have not ended. These promises never reject. */
   readonly #running = new Set<Promise<unknown>>()

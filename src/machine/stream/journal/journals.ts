@@ -74,7 +74,7 @@ export function backlogPlaceOf(tenant: string): Place {
   return placeOf({ location: backlogLocationOf(tenant), entryId: MIN_ID })
 }
 
-/** The same for all places in one stream. */
+/** All places in one stream have the same number. */
 export function streamNumberOf({ stream, tenantHash = 0 }: Place): number {
   return STREAMS.indexOf(stream) + tenantHash
 }

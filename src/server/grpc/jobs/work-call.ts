@@ -21,7 +21,7 @@ import { msOf, settingsOf } from './messages.ts'
 
 /** The call is not read while so many bytes of outcomes are on their way. */
 const OUTCOME_BYTES_MAX = 2 * 1024 * 1024
-/** The same for requests for cells. They may wait for a shard, and the worker's heartbeats must get past them. */
+/** Requests for cells have a larger bound, since they may wait for a shard and heartbeats must get past them. */
 const CELL_BYTES_MAX = 48 * 1024 * 1024
 const STACKS_QUOTA_SHARE = 1 / 4
 

@@ -19,7 +19,7 @@ function keysWith(suffix: string): (queue: string) => string | null {
 
 /** The key of the table of ids; null: the queue has no companions. */
 export const tableKeyOf = keysWith('@jobs')
-/** The same for the table of cells (journal/cell-table.ts). */
+/** The key of the table of cells (journal/cell-table.ts); null: the queue has no companions. */
 export const cellsKeyOf = keysWith('@cells')
 
 /** The queues whose companions begin with `prefix` and a colon. */
