@@ -168,3 +168,26 @@ test('a queue gets no partitions while it has the outcome of a child to tell', (
   site.pass(1_000)
   assert.equal(convert()?.text, undefined)
 })
+
+test("a letter is kept through an outage of its parent's shard and a restart of its own", () => {
+  const site = new HandlerSite('kept letter', { shards: 3, replicas: 1 })
+  const down = site.leader('q')
+  const queue = [...'abcdefgh'].find(each => site.leader(each) !== down)
+  site.at = site.leader(queue)
+  const parent = function* () {
+    return yield children('parts', queue, [{ data: 7 }])
+  }
+  site.work('q', parent)
+  site.start('p')
+  site.reaches('p', 'parked')
+  const restart = kill(site, down)
+  site.work(queue, ({ data }) => data)
+  site.pass(1_000)
+  const restartSender = kill(site, site.at)
+  restart()
+  restartSender()
+  site.pass(5_000)
+  site.work('q', parent)
+  // The parent's own lookup would find the outcome only after five minutes.
+  assert.deepEqual(site.resultOf('p', {}, 30_000), [7])
+})
