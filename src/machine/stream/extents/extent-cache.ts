@@ -40,6 +40,8 @@ export class Piece {
   pins = 0
   /** It was loaded ahead of a reader that goes through the stream, and that reader has not come to it yet. */
   isAhead = false
+  /** How many pieces had been put at the end of the idle ones when this one last was. */
+  movedAt = 0
 
   constructor(extent: Extent, number: number, index: ExtentIndex | null, spanBytes: number) {
     this.extent = extent
@@ -107,6 +109,7 @@ export class ExtentCache {
   readonly #pieces = new Map<Extent, Map<number, Piece>>()
   /** Loaded and not pinned, the longest unused first. */
   readonly #idle = new Set<Piece>()
+  #moves = 0
   /** Those that wait for pieces, in order: of entries that are being applied, and of reads. */
   readonly #urgent = new Set<Fetch>()
   readonly #waiting = new Set<Fetch>()
@@ -129,8 +132,20 @@ export class ExtentCache {
     if (piece === undefined) {
       piece = new Piece(extent, number, index, this.spanBytes)
       pieces.set(number, piece)
-    } else if (this.#idle.delete(piece)) this.#idle.add(piece)
+    } else this.#noteUse(piece)
     return piece
+  }
+
+  /** A recent piece keeps its place, because a Set gets slow if one member is deleted and added again and again. */
+  #noteUse(piece: Piece): void {
+    const isRecent = this.#moves - piece.movedAt < this.#idle.size >>> 3
+    if (!isRecent && this.#idle.delete(piece)) this.#rest(piece)
+  }
+
+  #rest(piece: Piece): void {
+    this.#idle.add(piece)
+    this.#moves += 1
+    piece.movedAt = this.#moves
   }
 
   /** Whether the piece is loaded. */
@@ -174,7 +189,7 @@ export class ExtentCache {
     if (piece.pins > 0) return
     if (piece.state === 'loaded') {
       this.pinnedBytes -= piece.memoryBytes
-      this.#idle.add(piece)
+      this.#rest(piece)
     }
     const isUseless = piece.state === 'wanted' && !this.#hints.has(piece)
     if (isUseless || piece.number === FILE) this.#remove(piece)
@@ -243,7 +258,7 @@ export class ExtentCache {
     piece.state = 'loaded'
     this.bytes += piece.memoryBytes
     if (piece.pins > 0) this.pinnedBytes += piece.memoryBytes
-    else this.#idle.add(piece)
+    else this.#rest(piece)
     const { extent, index, content } = piece
     if (flaws.length > 0) extent.owner.noteFlaws(extent, flaws)
     if (extent.flaws !== null) extent.keptIndex ??= content instanceof ExtentIndex ? content : index
