@@ -7,7 +7,11 @@ import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { cellLimits } from '../../src/machine/stream/journal/cell-table.ts'
 import { hashLimits } from '../../src/machine/stream/journal/journal.ts'
-import { wordsOfLetter } from '../../src/machine/stream/journal/letters.ts'
+import {
+  RECALL_WORDS,
+  wordsOfLetter,
+  wordsOfReport,
+} from '../../src/machine/stream/journal/letters.ts'
 import { Prng } from '../sim/prng.ts'
 import { deliveredOf } from '../support/delivery/answers.ts'
 import { DAY, TableQueue } from '../support/delivery/table-queue.ts'
@@ -97,9 +101,12 @@ function nodeStepsOn(q, random, { run, add, attempt, time, take }) {
     for (const route of q.machine.keyspace.inspect('q')?.queue?.letters?.dueRoutes(q.now) ?? []) {
       const items = run('XJOB', 'LETTERS', 'q', route)
       for (let i = 0; i < items.length; i += 3) {
-        const [key, a, b, c, d, e] = wordsOfLetter(items[i + 1])
-        if (e !== undefined) run('XJOB', 'CHILDREN', key, 'REMOVE', a, b, c, 0, 'q', d, e)
-        else if (d !== undefined) run('XJOB', 'REPORT', key, 'q', a, b, c, d, items[i + 2])
+        const words = wordsOfLetter(items[i + 1])
+        const [key, a, b, c, d, e] = words
+        if (words.length === RECALL_WORDS)
+          run('XJOB', 'CHILDREN', key, 'REMOVE', a, b, c, 0, 'q', d, e)
+        else if (d !== undefined)
+          run('XJOB', 'REPORT', key, 'q', ...wordsOfReport(words, items[i + 2]))
         if (forgets) run('XJOB', 'SENT', 'q', items[i])
       }
     }

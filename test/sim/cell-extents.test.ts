@@ -136,7 +136,7 @@ for (const part of ['block', 'index', 'file'])
     ])
       assert.match(formatPlain(story.try('XJOB', ...words)), /DATALOSS/, words[0])
     assert.deepEqual(story.do('XJOB', 'OPEN', Q, 'w', story.padded, 1, 'one', 'step', 3), [
-      ['done', '3'],
+      ['stored'],
     ])
     assert.equal(story.do('XJOB', 'PARK', Q, 'w', entry, 1, 1, 'go'), 1)
     assert.equal(story.do('XJOB', 'REMOVE', Q, 'ID', 'p'), 1)

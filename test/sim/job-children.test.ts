@@ -395,3 +395,22 @@ test('large results come in parts, up to their limit together', () => {
   assert.deepEqual(states.toSorted(), [...Array(32).fill('done'), 'lost', 'lost'])
   assert.ok(parts >= 16)
 })
+
+test('children that end together share letters, and each parent gets its own results whole', () => {
+  const site = new Family('joined')
+  const resultOf = n => (n % 97 === 0 ? 'é'.repeat(20_000) : '✓'.repeat(n % 3) + n)
+  const itemsOf = first => items(600, i => ({ data: first + i }))
+  site.work('q', function* ({ data }) {
+    const results = yield children('parts', site.parts, itemsOf(data))
+    return results.map((each, i) => each === resultOf(data + i))
+  })
+  for (const first of [0, 1_000]) {
+    site.start(`p${first}`, first)
+    site.reaches(`p${first}`, 'parked')
+  }
+  site.work(site.parts, ({ data }) => resultOf(data), { concurrency: 1_000 })
+  for (const id of ['p0', 'p1000']) assert.deepEqual(site.resultOf(id), Array(600).fill(true))
+  const letters = site.say(site.parts, 'XLEN', `{${site.parts}}:@cells`)
+  assert.ok(letters > 1 && letters < 100, `${letters} letters`)
+  site.assertEmptied()
+})

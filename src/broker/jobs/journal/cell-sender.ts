@@ -20,7 +20,7 @@ export type CellCommand = {
   readonly kind: CellKind
   readonly argument: Word | null
   /** An error is OOM, DATALOSS, or the shard's refusal of this cell. */
-  readonly done: (reply: Reply) => void
+  done(reply: Reply): void
 }
 
 type Lane = { readonly name: 'CELL' | 'OPEN'; waiting: CellCommand[][]; inFlight: number }
@@ -89,7 +89,7 @@ export class CellSender {
   #fail(lane: Lane, cells: readonly CellCommand[], error: ErrorReply): void {
     if (cells.length > 1 && isOfOneCell(lane, error))
       lane.waiting = cells.map(cell => [cell]).concat(lane.waiting)
-    else for (const { done } of cells) done(isOfOneCell(lane, error) ? error : ZERO)
+    else for (const cell of cells) cell.done(isOfOneCell(lane, error) ? error : ZERO)
   }
 
   #take(lane: Lane, cells: readonly CellCommand[], replies: readonly Reply[]): void {

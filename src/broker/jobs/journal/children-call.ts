@@ -22,15 +22,8 @@ import { Layout } from '../layout.ts'
 import { Locator } from '../locator.ts'
 import { bytesIn, itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import { countFault, nameFault } from '../settings.ts'
-import type { Attempt } from '../work/attempt.ts'
-import type { QueueLink } from '../work/link.ts'
-import {
-  type Answer,
-  type ChildResult,
-  type NewChildren,
-  PARK,
-  permanent,
-} from './cell-messages.ts'
+import type { CellCall } from './cell-call.ts'
+import { type ChildResult, type NewChildren, PARK, permanent } from './cell-messages.ts'
 import { throughChildren } from './child-pages.ts'
 
 const TOKEN_BYTES = 12
@@ -46,21 +39,6 @@ const listChanged = fail(
 const ownOrder = fail(
   "ERR a child in its parent's queue cannot have the parent's order, since each would wait for the other",
 )
-
-/** One request of a handler, as `CellCalls` serves it. */
-export type CellCall = {
-  readonly attempt: Attempt
-  readonly link: QueueLink
-  readonly name: string
-  /** Reads the cell, or with an argument opens it. After a refusal `next` is not called. */
-  ask(argument: Word | null, next: (items: readonly Reply[]) => void): void
-  /** Sends a part of the answer. */
-  tell(part: Answer): void
-  end(answer: Answer): void
-  /** Ends the call with an error, or with a number that tells that its lease is over. */
-  refused(reply: Reply): void
-  readonly host: { whenDrained(resume: () => void): void }
-}
 
 /** See machine/stream/journal/commands/cell-reply.ts. */
 type OpenCell = Readonly<Record<'state' | 'queue' | 'token' | 'marks', string>> & {
@@ -118,7 +96,7 @@ export class ChildrenCall {
     this.#call = call
     this.#request = request
     this.#commands = call.link.host.commands
-    this.#fail = call.refused
+    this.#fail = reply => call.refused(reply)
   }
 
   start(): void {

@@ -7,16 +7,18 @@
 // The courier acts as the node and not as a user. That gives no user a right, because a report counts only with its
 // cell's token, and a recall removes only jobs that name its sender as their parent.
 
+import { isAscii } from '../../../base/ascii.ts'
 import type { Database } from '../../../base/database.ts'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply, Reply } from '../../../machine/replies/reply.ts'
 import { utf8Of } from '../../../machine/stream/jobs/queue-settings.ts'
+import { BATCH_MAX, REPORT_WORDS } from '../../../machine/stream/journal/format.ts'
 import {
   RECALL_WORDS,
-  REPORT_WORDS,
   wordsOfLetter,
+  wordsOfReport,
 } from '../../../machine/stream/journal/letters.ts'
 import {
   isRecall,
@@ -31,6 +33,7 @@ import {
   type JobPorts,
   onSuccess,
   reasonOf,
+  type Word,
 } from '../commands.ts'
 import { Locator } from '../locator.ts'
 import { bytesIn, itemsOf, textIn } from '../replies.ts'
@@ -51,7 +54,7 @@ type Round = {
   hasNews: boolean
 }
 type Line = { readonly waiting: Set<Round>; running: number }
-type Letter = { readonly key: string; readonly words: readonly Buffer[]; readonly text: Buffer }
+type Letter = { readonly key: string; readonly words: readonly string[]; readonly text: string }
 /** Letters that travel in one command, or in one series of them. */
 type Delivery = { readonly letters: readonly Letter[]; send(done: Done<unknown>): void }
 
@@ -123,9 +126,7 @@ function carry(commands: JobCommands, { queue, route }: Round, done: Done<boolea
   const source = Buffer.from(queue, 'latin1')
   const take = (reply: Reply): void => {
     const letters = lettersIn(reply)
-    const count = isRecall(route) ? RECALL_WORDS : REPORT_WORDS
-    const whole = letters.filter(({ words }) => words.length === count)
-    const deliveries = (isRecall(route) ? recallsOf : reportsOf)(commands, source, whole)
+    const deliveries = (isRecall(route) ? recallsOf : reportsOf)(commands, source, letters)
     deliverAll(deliveries, (kept, error) => {
       const sent = letters.flatMap(letter => (kept.has(letter) ? [] : letter.key))
       const end = (): void => done(error ?? letters.length > 0)
@@ -140,39 +141,53 @@ function lettersIn(reply: Reply): Letter[] {
   const items = itemsOf(reply)
   return Array.from({ length: items.length / 3 }, (_, i) => ({
     key: textIn(items[3 * i]),
-    words: wordsOfLetter(bytesIn(items[3 * i + 1]).latin1Slice()).map(word =>
-      Buffer.from(word, 'latin1'),
-    ),
-    text: bytesIn(items[3 * i + 2]),
+    words: wordsOfLetter(bytesIn(items[3 * i + 1]).latin1Slice()),
+    text: bytesIn(items[3 * i + 2]).latin1Slice(),
   }))
 }
 
+function bytesOf(word: string): Buffer {
+  return Buffer.from(word, 'latin1')
+}
+
+/** The reports for one queue share commands, and no letter is split over two. */
 function reportsOf(commands: JobCommands, source: Buffer, all: readonly Letter[]): Delivery[] {
-  const byParent = Map.groupBy(all, ({ words }) => words[0]?.latin1Slice())
-  return [...byParent.values()].map(letters => {
-    const parent = letters[0]?.words[0] as Buffer
-    const words = letters.flatMap(({ words, text }) => [...words.slice(1), text])
-    return {
-      letters,
-      send: done => commands.run(['XJOB', 'REPORT', parent, source, ...words], done),
+  const deliveries: Delivery[] = []
+  const open = new Map<string, { letters: Letter[]; words: Word[] }>()
+  for (const letter of all) {
+    const [parent = ''] = letter.words
+    const added = wordsOfReport(letter.words, letter.text)
+    if (added.length === 0) continue
+    let batch = open.get(parent)
+    if (batch === undefined || batch.words.length + added.length > BATCH_MAX * REPORT_WORDS) {
+      batch = { letters: [], words: [] }
+      open.set(parent, batch)
+      const { letters, words } = batch
+      const head = ['XJOB', 'REPORT', bytesOf(parent), source]
+      deliveries.push({ letters, send: done => commands.run([...head, ...words], done) })
     }
-  })
+    batch.letters.push(letter)
+    for (const word of added) batch.words.push(isAscii(word) ? word : bytesOf(word))
+  }
+  return deliveries
 }
 
 function recallsOf(commands: JobCommands, source: Buffer, all: readonly Letter[]): Delivery[] {
-  return all.map(letter => {
-    const [queue, token, tenant, marks, ...rest] = letter.words as [Buffer, Buffer, Buffer, Buffer]
-    const parent = [source, ...rest]
-    const texts = { token: token.latin1Slice(), marks: marks.latin1Slice() }
-    const selection = { action: 'REMOVE', ...texts, tenant, parent } as const
-    const send = (done: Done<unknown>): void =>
-      new Locator(commands, utf8Of(queue.latin1Slice())).using<null>(
-        (layout, end) => throughChildren(commands, layout, selection, (_, goOn) => goOn(null), end),
-        done,
-        true,
-      )
-    return { letters: [letter], send }
-  })
+  return all
+    .filter(({ words }) => words.length === RECALL_WORDS)
+    .map(letter => {
+      const [queue = '', token = '', tenant = '', marks = '', ...rest] = letter.words
+      const parent = [source, ...rest.map(bytesOf)]
+      const selection = { action: 'REMOVE', token, marks, tenant: bytesOf(tenant), parent } as const
+      const send = (done: Done<unknown>): void =>
+        new Locator(commands, utf8Of(queue)).using<null>(
+          (layout, end) =>
+            throughChildren(commands, layout, selection, (_, goOn) => goOn(null), end),
+          done,
+          true,
+        )
+      return { letters: [letter], send }
+    })
 }
 
 /** A letter is dropped if its key is no queue, or if only a forged one could have its words. */

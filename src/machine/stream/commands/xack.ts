@@ -35,6 +35,7 @@ import { forecastAck } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId, parseIds } from '../id-text.ts'
 import { RESULT_BYTES_MAX } from '../jobs/format.ts'
+import { Reports } from '../journal/letters.ts'
 import type { Half, StreamId } from '../stream-id.ts'
 import { afterFence, FIRST_ACK_WORD, hasSeries, parseFolded, parseSeries } from './ack-series.ts'
 
@@ -121,13 +122,16 @@ function ackWithResults(
     if (argv.length(i + 2) > RESULT_BYTES_MAX) return resultTooLarge
   }
   const pass = new EntryPass(step.stream)
+  const { state, key, stream, at, budget } = step
+  const batch = { state, key, stream, at, budget, reports: new Reports(step) }
   let count = 0
   for (let i = first; i < argv.count; i += 3) {
     const text = argv.latin1(i + 2)
     const sent = argv.is(i + 1, 'VALUE') ? { result: text, error: '' } : { result: '', error: text }
-    if (acknowledge(step, group, parseId(argv, i) as StreamId, sent, pass, fence)) count += 1
+    if (acknowledge(batch, group, parseId(argv, i) as StreamId, sent, pass, fence)) count += 1
   }
   pass.end()
+  batch.reports.post()
   return integer(count)
 }
 

@@ -3,6 +3,7 @@
 import { limits } from '../../../base/limits.ts'
 import type { ApplyContext } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import type { ChildOutcome } from '../journal/format.ts'
 import type { Stream } from '../stream.ts'
 
 /** Approximate nanoseconds to change a pending entry (`KeyspaceShared.strain`). */
@@ -44,6 +45,8 @@ export type DeliveryStep = {
   readonly stream: Stream
   readonly at: ApplyContext
   readonly budget: TaskBudget
+  /** Joins the outcomes of children into letters (journal/letters.ts). Absent: each has its own. */
+  readonly reports?: { add(link: string, id: string, outcome: ChildOutcome): void }
 }
 
 export function stepOn(

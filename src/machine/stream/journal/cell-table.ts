@@ -11,16 +11,36 @@ import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { ApplyContext } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
+import { digitsOf, writeDigits } from '../../list/element.ts'
 import { storedTableOf } from '../jobs/table/forecasts.ts'
 import { FULL_TABLE_BYTES, JobTable, LOOK_MS } from '../jobs/table/job-table.ts'
 import { cellsKeyOf } from '../jobs/table/table-key.ts'
 import { newTableRecord, type TableRecord } from '../jobs/table/table-record.ts'
-import type { StreamId } from '../stream-id.ts'
+import type { Half, StreamId } from '../stream-id.ts'
+import type { JournalRow } from './journals.ts'
 
 /** These bounds decide the state, so they change only with a level. Tests lower them for all replicas alike. */
 export const cellLimits = { orphansMin: 1_024 }
 /** Approximate memory of a record beside its texts, until it is on disk. */
 export const RECORD_BYTES = 128
+
+const [DASH, DOT, COLON] = [0x2d, 0x2e, 0x3a]
+const idBytes = Buffer.alloc(96)
+
+function appendNumber(at: number, separator: number, value: Half): number {
+  idBytes[at] = separator
+  if (typeof value === 'bigint') return at + 1 + idBytes.write(String(value), at + 1, 'latin1')
+  const digits = digitsOf(value)
+  writeDigits(idBytes, at + 1, value, digits)
+  return at + 1 + digits
+}
+
+/** A template would put each of these numbers into V8's cache of strings, which every collection then copies. */
+export function recordIdOf({ name, nonce }: JournalRow, hash: number, index = -1): string {
+  const named = appendNumber(appendNumber(0, DASH, name.ms), DASH, name.seq)
+  const end = appendNumber(appendNumber(named, DOT, nonce), COLON, hash)
+  return idBytes.latin1Slice(1, index < 0 ? end : appendNumber(end, COLON, index))
+}
 
 export function cellTableOf(state: Keyspace, queue: string): JobTable | null {
   return JobTable.of(state, queue, cellsKeyOf(queue))

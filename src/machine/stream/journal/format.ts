@@ -19,6 +19,8 @@ export const RESULTS_BYTES_MAX = 32 * 1024 * 1024
 export const TOKEN_BYTES_MAX = 64
 /** One command on cells names at most so many jobs or outcomes. */
 export const BATCH_MAX = 1_000
+/** `XJOB REPORT` has so many words for each child. */
+export const REPORT_WORDS = 5
 
 /**
  * What a parent knows of each child. A failure is only `suspected` if the child has run before, since the letter may

@@ -2,9 +2,9 @@
 
 import { JOURNAL_LEVEL } from '../../../base/level.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import type { EntryFields } from '../delivery/notes.ts'
+import { type EntryFields, findValue, wordAt } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
-import { jobIdOf } from '../jobs/format.ts'
+import { JOB_FIELDS, jobIdOf } from '../jobs/format.ts'
 import type { JobLocation } from '../jobs/job-record.ts'
 import type { StreamId } from '../stream-id.ts'
 import type { Children } from './cell.ts'
@@ -12,8 +12,7 @@ import { storedCellsOf } from './cell-table.ts'
 import { type ChildOutcome, TOKEN_BYTES_MAX } from './format.ts'
 import { Journal } from './journal.ts'
 import { inQueue, placeOf } from './journals.ts'
-import { recall, report } from './letters.ts'
-import { linkOf } from './parent-link.ts'
+import { Reports, recall } from './letters.ts'
 
 /** A token, a colon and an index. */
 const CHILD_ID_BYTES_MAX = TOKEN_BYTES_MAX + 8
@@ -61,9 +60,16 @@ export function foreseeRecall(state: Keyspace, queue: string, location: JobLocat
 }
 
 /** Does nothing unless the job `entry` is a child. */
-export function tellParent(step: OnQueue, entry: EntryFields, outcome: () => ChildOutcome): void {
-  const link = step.at.level < JOURNAL_LEVEL ? null : linkOf(entry)
-  const id = link === null ? '' : jobIdOf(entry)
-  if (link !== null && id !== '' && id.length <= CHILD_ID_BYTES_MAX)
-    report(step, link, id, outcome())
+export function tellParent(
+  step: OnQueue & Pick<DeliveryStep, 'reports'>,
+  entry: EntryFields,
+  outcome: () => ChildOutcome,
+): void {
+  const at = step.at.level < JOURNAL_LEVEL ? -1 : findValue(entry, JOB_FIELDS.parent)
+  const id = at < 0 ? '' : jobIdOf(entry)
+  if (id === '' || id.length > CHILD_ID_BYTES_MAX) return
+  const own = step.reports === undefined ? new Reports(step) : null
+  const reports = step.reports ?? own
+  reports?.add(wordAt(entry, at), id, outcome())
+  own?.post()
 }

@@ -17,7 +17,14 @@ import type { JobTable } from '../jobs/table/job-table.ts'
 import type { TableRecord } from '../jobs/table/table-record.ts'
 import { formatId } from '../stream-id.ts'
 import { type Cell, decodeCell, encodeCell } from './cell.ts'
-import { cellTableOf, mayHaveCells, newRecord, noteOrphans, openCellTable } from './cell-table.ts'
+import {
+  cellTableOf,
+  mayHaveCells,
+  newRecord,
+  noteOrphans,
+  openCellTable,
+  recordIdOf,
+} from './cell-table.ts'
 import { cellsAreComing, noCellTable, tooManyCells } from './errors.ts'
 import { CELLS_MAX, type CellKind, CHILD_STATES, type ChildOutcome } from './format.ts'
 import { type JournalRow, Journals, type Place } from './journals.ts'
@@ -43,8 +50,6 @@ export class Journal {
   readonly queue: string
   /** `save` writes it back. */
   readonly row: JournalRow
-  /** Names it in records and in the links of children. */
-  readonly text: string
   readonly #journals: Journals
   #table: JobTable | null
   /** The last name that has no cell, with its free hash and the id of that record. */
@@ -60,7 +65,6 @@ export class Journal {
     this.state = state
     this.queue = queue
     this.row = row
-    this.text = `${formatId(row.name)}.${row.nonce}`
     this.#journals = journals
     this.#table = table
   }
@@ -102,6 +106,11 @@ export class Journal {
     return new Journal(state, key, queue.journals, row)
   }
 
+  /** Names it in records and in the links of children. */
+  get text(): string {
+    return `${formatId(this.row.name)}.${this.row.nonce}`
+  }
+
   get table(): JobTable | null {
     return this.#table
   }
@@ -117,7 +126,7 @@ export class Journal {
 
   /** The generations of the table that may have a record of the cell `hash`. */
   generationsWith(hash: number): Generation[] {
-    const id = `${this.text}:${hash}`
+    const id = recordIdOf(this.row, hash)
     return this.#table?.index.generations.filter(each => each.candidatesOf(id).length > 0) ?? []
   }
 
@@ -130,7 +139,7 @@ export class Journal {
   #probe(name: string, skipsLost: boolean): Cell | number {
     let hash = this.#hashOf(name)
     for (let left = CELLS_MAX; left > 0; left -= 1) {
-      const id = `${this.text}:${hash}`
+      const id = recordIdOf(this.row, hash)
       const cell = this.#cellWith(id, hash, skipsLost)
       if (cell === null) this.#free = [name, hash, id]
       if (cell === null || cell.name === name) return cell ?? hash
@@ -146,7 +155,7 @@ export class Journal {
   }
 
   cellAt(hash: number, skipsLost = false): Cell | null {
-    return this.#cellWith(`${this.text}:${hash}`, hash, skipsLost)
+    return this.#cellWith(recordIdOf(this.row, hash), hash, skipsLost)
   }
 
   #cellWith(id: string, hash: number, skipsLost: boolean): Cell | null {
@@ -173,7 +182,7 @@ export class Journal {
     const previous = row.newest
     row.newest = hash
     row.cellCount += 1
-    const record = newRecord(free?.[2] ?? `${this.text}:${hash}`, row.name, row.nonce, now)
+    const record = newRecord(free?.[2] ?? recordIdOf(this.row, hash), row.name, row.nonce, now)
     return {
       hash,
       kind,
@@ -207,19 +216,15 @@ export class Journal {
     noteOrphans(this.#table, this.row.recordCount, now)
   }
 
-  #outcomeId({ hash }: Pick<Cell, 'hash'>, index: number): string {
-    return `${this.text}:${hash}:${index}`
-  }
-
   outcomeOf(cell: Cell, index: number, skipsLost = false): ChildOutcome | null {
-    const record = this.#table?.find(this.#outcomeId(cell, index), false, skipsLost)
+    const record = this.#table?.find(recordIdOf(this.row, cell.hash, index), false, skipsLost)
     const state = CHILD_STATES.find(each => each === record?.progress)
     return record && state ? { state, text: record.result } : null
   }
 
   /** `put` must follow for the cell. */
   putOutcome(cell: Cell, index: number, { state, text }: ChildOutcome, at: ApplyContext): void {
-    const id = this.#outcomeId(cell, index)
+    const id = recordIdOf(this.row, cell.hash, index)
     const record = newRecord(id, this.row.name, this.row.nonce, at.now)
     record.progress = state
     record.result = text
@@ -239,11 +244,11 @@ export class Journal {
 
   foreseeAt(hash: number, skipsLost = true): void {
     if (this.#table?.stream.storedBytes)
-      foreseeRecord(this.#table, `${this.text}:${hash}`, skipsLost)
+      foreseeRecord(this.#table, recordIdOf(this.row, hash), skipsLost)
   }
 
   foreseeOutcome(cell: Pick<Cell, 'hash'>, index: number): void {
     if (this.#table?.stream.storedBytes)
-      foreseeRecord(this.#table, this.#outcomeId(cell, index), true)
+      foreseeRecord(this.#table, recordIdOf(this.row, cell.hash, index), true)
   }
 }

@@ -1,10 +1,11 @@
 // Letters, by which a queue tells another shard of its jobs. The log entry that ends a job also writes them, and the
 // leader sends each until it has arrived (broker/jobs/journal/courier.ts). So a letter may come late, or twice.
 //
-//   report   the outcome of a child, for its parent:   key of the parent, journal, cell, id of the child, state
+//   report   outcomes of children, for their parent:   its key, journal, cell, (id of a child, state, length) ...
 //   recall   removes children that have not ended:     their queue, token, tenant, marks, journal, round
 //
-// A record has those words as JSON in its `progress`, and the result or the reason of a report in its `result`.
+// A record has those words as JSON in its `progress`. The `result` of a report has the results or reasons of its
+// children, one after the other. The last child needs no length.
 
 import { slotOfKey } from '../../../base/slot.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -17,10 +18,12 @@ import type { Children } from './cell.ts'
 import { cellTableOf, newRecord, openCellTable, RECORD_BYTES, takesRoom } from './cell-table.ts'
 import { type ChildOutcome, MARK } from './format.ts'
 import type { Journal } from './journal.ts'
-import type { ParentLink } from './parent-link.ts'
+import { type ParentLink, parseLink } from './parent-link.ts'
 import { type Route, routeOf, UnsentLetters } from './unsent-letters.ts'
 
-export const REPORT_WORDS = 5
+/** These bounds on one report decide the state. Its last child may exceed the bytes. */
+const REPORT_CHILDREN_MAX = 256
+const REPORT_BYTES_MAX = 64 * 1024
 export const RECALL_WORDS = 6
 /** A worker may still be adding the children of a cell that is not sealed, so their recall is repeated. */
 const REPEATS_MS: readonly Ms[] = [1_000, 10_000, 60_000]
@@ -77,14 +80,69 @@ function post(
   return letterKey
 }
 
-/** It never fails, since an ack must not. A result that finds no room is left out. */
-export function report(step: OnQueue, link: ParentLink, id: string, given: ChildOutcome): void {
-  const { state, key } = step
-  const fits =
-    given.state !== 'done' || takesRoom(state, cellTableOf(state, key), given.text.length)
-  const outcome = fits ? given : withoutResult('memory was full')
-  const words = [link.key, link.journal, String(link.cell), id, outcome.state]
-  post(step, routeOf(slotOfKey(link.key), false), { words, text: outcome.text, dueAt: 0 })
+type Draft = { readonly link: ParentLink; readonly words: string[]; count: number; text: string }
+
+/** The outcomes that one command tells. Those for one cell share a letter. `post` must follow. */
+export class Reports {
+  readonly #step: OnQueue
+  /** By the text of their link. */
+  readonly #drafts = new Map<string, Draft>()
+
+  constructor(step: OnQueue) {
+    this.#step = step
+  }
+
+  /** It never fails, since an ack must not. A result that finds no room is left out. */
+  add(linkText: string, id: string, given: ChildOutcome): void {
+    const { state, key } = this.#step
+    let draft = this.#drafts.get(linkText)
+    if (draft === undefined) {
+      const link = parseLink(linkText)
+      if (link === null) return
+      draft = { link, words: [link.key, link.journal, String(link.cell)], count: 0, text: '' }
+      this.#drafts.set(linkText, draft)
+    }
+    const fits =
+      given.state !== 'done' || takesRoom(state, cellTableOf(state, key), given.text.length)
+    const outcome = fits ? given : withoutResult('memory was full')
+    draft.words.push(id, outcome.state, String(outcome.text.length))
+    draft.text += outcome.text
+    draft.count += 1
+    if (draft.count < REPORT_CHILDREN_MAX && draft.text.length < REPORT_BYTES_MAX) return
+    this.#drafts.delete(linkText)
+    this.#post(draft)
+  }
+
+  post(): void {
+    for (const draft of this.#drafts.values()) this.#post(draft)
+    this.#drafts.clear()
+  }
+
+  #post({ link, words, text }: Draft): void {
+    const route = routeOf(slotOfKey(link.key), false)
+    post(this.#step, route, { words: words.slice(0, -1), text, dueAt: 0 })
+  }
+}
+
+/** The words of `XJOB REPORT` for a report: journal, cell, id, state and text for each child. */
+export function wordsOfReport(
+  [, journal, cell, ...rest]: readonly string[],
+  text: string,
+): string[] {
+  const words: string[] = []
+  const end = Math.min(rest.length - 1, 3 * REPORT_CHILDREN_MAX)
+  for (let [i, from] = [0, 0]; i < end; i += 3) {
+    const to = from + Number(rest[i + 2] ?? text.length)
+    words.push(
+      journal as string,
+      cell as string,
+      rest[i] as string,
+      rest[i + 1] as string,
+      text.slice(from, to),
+    )
+    from = to
+  }
+  return words
 }
 
 /** @returns the key of the first letter */

@@ -96,7 +96,7 @@ class Queue extends LoadingShard {
   }
 
   step(job: Job, name: string): void {
-    assert.deepEqual(texts(this.on('OPEN', job, name, 'step', job.id)), ['done', job.id])
+    assert.deepEqual(texts(this.on('OPEN', job, name, 'step', job.id)), ['stored'])
     this.cells.get(job.id)?.push(name)
   }
 

@@ -35,7 +35,7 @@ import { BATCH_MAX, CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from '../for
 import { isBeingRestored, Journal, journalsOf } from '../journal.ts'
 import { inQueue, JOURNAL_BYTES } from '../journals.ts'
 import { park } from '../parking.ts'
-import { bytesOfCell, cellReply, emptyReply, stateReply } from './cell-reply.ts'
+import { bytesOfCell, cellReply, emptyReply, STORED, stateReply } from './cell-reply.ts'
 import {
   badJobs,
   ENDS_JOBS,
@@ -243,7 +243,7 @@ function openCell(step: DeliveryStep, job: Opened, known: Journal | null): Reply
   else if (job.children === null) fallDue(cell, job, at.now)
   else beginChildren(journal, cell, job.children, entry ? tenantOf(entry) : '')
   journal.put(cell, at)
-  return cellReply(journal, cell, entry)
+  return job.kind === 'step' ? STORED : cellReply(journal, cell, entry)
 }
 
 /** Completes a sleep or a wait for a signal whose time is over. @returns whether it does */

@@ -6,6 +6,7 @@
 //   XJOB OUTCOMES key entry name first                              a page, once all have ended
 
 import type { Argv } from '../../../../base/argv.ts'
+import { getOrMake } from '../../../../base/get-or-make.ts'
 import { partitionOfKey } from '../../../../base/partitions.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../../command.ts'
 import { command } from '../../../commands/command-info.ts'
@@ -20,10 +21,9 @@ import type { Cell, Children } from '../cell.ts'
 import { RECORD_BYTES, storedCellsOf, takesRoom } from '../cell-table.ts'
 import { type IndexedOutcome, outcomeAt, takeOutcomes } from '../children.ts'
 import { valueFault } from '../errors.ts'
-import { BATCH_MAX, CHILD_STATES, CHILDREN_MAX, childIdOf, MARK } from '../format.ts'
+import { BATCH_MAX, CHILD_STATES, CHILDREN_MAX, childIdOf, MARK, REPORT_WORDS } from '../format.ts'
 import { Journal } from '../journal.ts'
 import { inQueue } from '../journals.ts'
-import { REPORT_WORDS } from '../letters.ts'
 import { wake } from '../parking.ts'
 import { cellReply } from './cell-reply.ts'
 import {
@@ -63,21 +63,24 @@ function parseOutcome(argv: Argv, i: number, index: number): IndexedOutcome | Er
 }
 
 function parseReport(argv: Argv): Report | ErrorReply {
-  // A forged child must not make the letters beside its own fail.
-  const letters = parseEach(argv, FIRST_JOB_WORD, REPORT_WORDS, (i): Letter[] => {
+  const cells = new Map<string, Letter[]>()
+  const fault = parseEach(argv, FIRST_JOB_WORD, REPORT_WORDS, (i): null => {
     const id = argv.latin1(i + 2)
     const outcome = parseOutcome(argv, i + 3, Number(/:(\d{1,5})$/.exec(id)?.[1] ?? CHILDREN_MAX))
+    // A forged child must not make the letters beside its own fail.
+    if (isError(outcome)) return null
+    const { index, state, text } = outcome
     const cell = `${argv.latin1(i)} ${argv.latin1(i + 1)}`
-    return isError(outcome) ? [] : [{ ...outcome, id, cell }]
+    getOrMake(cells, cell, () => []).push({ index, state, text, id, cell })
+    return null
   })
-  if (isError(letters)) return letters
-  const cells = [...Map.groupBy(letters.flat(), ({ cell }) => cell).values()]
-  return { key: argv.latin1(2), source: argv.latin1(3), cells }
+  if (isError(fault)) return fault
+  return { key: argv.latin1(2), source: argv.latin1(3), cells: [...cells.values()] }
 }
 
 function addresseeOf(state: Keyspace, key: string, [letter]: Letter[]): [Journal | null, number] {
   const [journal = '', hash] = letter?.cell.split(' ') ?? []
-  return [Journal.named(state, key, journal), Number(hash)]
+  return [Journal.named(state, key, journal), Number(hash) >>> 0]
 }
 
 /** The memory that these outcomes take, with a new record of their cell. */
