@@ -53,8 +53,6 @@ test('a restore leaves out a queue with tenants whose live stream has a lost blo
     await rig.lines('DEL q {q}:@tenant:big {q}:@jobs')
     for (const tenant of named('t', 50)) await flood(rig, 'q', named(`${tenant}-`, 1_000))
     await awaitExtents(cluster, 'q', 1)
-    // The first SAVE may join a snapshot that began before the last add, whose replay would need the lost blocks.
-    await rig.lines('SAVE')
     await rig.lines('SAVE')
     await node.kill()
     for (const file of extentFiles(node.dataDir)) truncateSync(file, 100)

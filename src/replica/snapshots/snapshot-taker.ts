@@ -81,6 +81,9 @@ type Taking = {
   spentMs: Ms
 }
 
+/** `index` is the last entry that the snapshot on disk covers. Null: the snapshot could not be written. */
+type EndListener = (shard: ShardId, index: Index | null) => void
+
 export class SnapshotTaker {
   readonly #storage: Storage
   readonly #options: SnapshotOptions
@@ -92,7 +95,7 @@ export class SnapshotTaker {
   /** A write of the file is in flight. */
   #writing = false
   /** Snapshots whose records in the log are not durable yet. */
-  #recording = 0
+  readonly #recording = new Set<Taking>()
   /** Shards whose snapshot was asked for. */
   readonly #wanted = new Set<ShardId>()
   /** No snapshot begins before this time: the last one failed, most often because the disk is full. Monotonic. */
@@ -107,7 +110,7 @@ export class SnapshotTaker {
   readonly #confs = new WeakSet<ConfState>()
   /** The segment of the log in which `#freeSegments` ran last. */
   #segment = 0
-  #onEnd: (shard: ShardId, ok: boolean) => void = () => {}
+  #onEnd: EndListener = () => {}
 
   constructor(
     storage: Storage,
@@ -129,7 +132,13 @@ export class SnapshotTaker {
 
   /** Whether a snapshot is being written, or the log has yet to record it. */
   get isBusy(): boolean {
-    return this.#taking !== null || this.#recording > 0
+    return this.#taking !== null || this.#recording.size > 0
+  }
+
+  /** Whether a snapshot of `shard` was asked for or begun, and a restart would not use it yet. */
+  isPending(shard: ShardId): boolean {
+    const begun = [this.#taking, ...this.#recording]
+    return this.#wanted.has(shard) || begun.some(each => each?.subject.shard === shard)
   }
 
   /** Of the snapshot that is being written. */
@@ -161,7 +170,7 @@ export class SnapshotTaker {
       for (const subject of subjects.values()) {
         if (!this.#due(subject)) continue
         if (this.#wouldFailAgain(subject)) {
-          this.#onEnd(subject.shard, false)
+          this.#onEnd(subject.shard, null)
           continue
         }
         this.#begin(subject)
@@ -184,16 +193,16 @@ export class SnapshotTaker {
     this.#lastCosts.delete(shard)
     this.#rests.delete(shard)
     // A round of snapshots must not wait for it.
-    if (this.#wanted.delete(shard) || taking !== null) this.#onEnd(shard, true)
+    if (this.#wanted.delete(shard) || taking !== null) this.#onEnd(shard, Infinity)
     return true
   }
 
   /** `listener` is told that a snapshot is on disk, or could not be written. */
-  onEnd(listener: (shard: ShardId, ok: boolean) => void): void {
+  onEnd(listener: EndListener): void {
     this.#onEnd = listener
   }
 
-  /** Asks for a snapshot of `shard`, however short its log is. */
+  /** Asks for a snapshot of `shard`, however short its log is. One that is being written counts, though it is older. */
   want(shard: ShardId): void {
     if (this.#wanted.has(shard) || this.#taking?.subject.shard === shard) return
     this.#wanted.add(shard)
@@ -339,19 +348,19 @@ export class SnapshotTaker {
     // If this one were recorded after it, acknowledged entries would be lost.
     if (subject.installed >= meta.index) {
       this.#storage.snapshots.dropOlder(shard, subject.installed)
-      this.#onEnd(shard, true)
+      this.#onEnd(shard, subject.installed)
       return
     }
     const write = { shard, hardState: null, entries: [], snapshot: meta }
-    this.#recording += 1
+    this.#recording.add(taking)
     this.#persist({
       write,
       done: () => {
-        this.#recording -= 1
+        this.#recording.delete(taking)
         this.#logger.info({ shard, index: meta.index, bytes, writtenBytes }, 'snapshot taken')
         this.#compact(taking, busyUpTo(shard))
         this.#storage.snapshots.dropOlder(shard, meta.index)
-        this.#onEnd(shard, true)
+        this.#onEnd(shard, meta.index)
       },
     })
     this.#schedule()
@@ -360,7 +369,7 @@ export class SnapshotTaker {
   #fail(shard: ShardId, error: Error): void {
     this.#notBefore = this.#clock.monotonic() + RETRY_MS
     this.#logger.warn({ shard, error: error.message }, 'a snapshot could not be written')
-    this.#onEnd(shard, false)
+    this.#onEnd(shard, null)
   }
 
   /** Drops the log before the snapshot, except its tail and what a transfer in progress will need. */

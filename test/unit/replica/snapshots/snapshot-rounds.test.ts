@@ -8,22 +8,23 @@ import { FakeClock } from '../../../support/clock.ts'
 
 function made(...bytes: number[]) {
   const wanted: number[] = []
-  let ended: (shard: number, ok: boolean) => void = () => {}
+  let ended: (shard: number, index: number | null) => void = () => {}
   const taker = {
     onEnd: (listener: typeof ended) => {
       ended = listener
     },
     want: (shard: number) => wanted.push(shard),
+    isPending: () => false,
   } as unknown as SnapshotTaker
   const replicas = new Map(
     bytes.map((bytesSinceSnapshot, shard) => [
       shard,
-      { shard, isDamaged: false, bytesSinceSnapshot },
+      { shard, applied: 1, isDamaged: false, bytesSinceSnapshot },
     ]),
   )
   const clock = new FakeClock()
   const rounds = new SnapshotRounds(clock, taker, replicas)
-  return { rounds, wanted, clock, end: (shard: number, ok = true) => ended(shard, ok) }
+  return { rounds, wanted, clock, end: (shard: number, ok = true) => ended(shard, ok ? 1 : null) }
 }
 
 test('a round ends with the last shard that had something new', () => {

@@ -5,6 +5,8 @@ import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { limits } from '../../../../src/base/limits.ts'
 import { Tile } from '../../../../src/base/tile.ts'
+import type { PersistWork } from '../../../../src/replica/loop/host.ts'
+import { SnapshotRounds } from '../../../../src/replica/snapshots/snapshot-rounds.ts'
 import { SnapshotTaker, type Subject } from '../../../../src/replica/snapshots/snapshot-taker.ts'
 import { FakeClock } from '../../../support/clock.ts'
 import { append, CONF, entries, Rig as StorageRig } from '../../storage/rig.ts'
@@ -41,7 +43,8 @@ function rig({ bytes = 10, ms = 0 } = {}) {
     },
   }
   const options = { logBytes: LOG_BYTES, tailBytes: 0 }
-  const host = { clock, schedule() {}, persist() {} }
+  const records: PersistWork[] = []
+  const host = { clock, schedule() {}, persist: (work: PersistWork) => void records.push(work) }
   const taker = new SnapshotTaker(disk.storage, options, disk.logger, host)
   /** Applies an entry, changes the replica, and runs turns. @returns whether a snapshot was taken */
   const takesAt = (change: Partial<typeof replica>): boolean => {
@@ -53,7 +56,7 @@ function rig({ bytes = 10, ms = 0 } = {}) {
     }
     return begun > before
   }
-  return { taker, takesAt, clock, replica, disk }
+  return { taker, takesAt, clock, replica, disk, records }
 }
 
 test('a snapshot is due when the log is as large as the setting, and as the last snapshot', () => {
@@ -164,3 +167,33 @@ test('snapshot-amid-an-entry: a snapshot waits for the end of an entry that is a
   assert.equal(takesAt({ isApplying: true, bytesSinceSnapshot: LOG_BYTES }), false)
   assert.equal(takesAt({ isApplying: false }), true)
 })
+
+for (const turns of [1, 3])
+  for (const writes of [0, 1]) {
+    const phase = turns === 1 ? 'written' : 'recorded'
+    test(`SAVE covers all writes, with ${writes} since a snapshot that is being ${phase}`, () => {
+      const { taker, replica, clock, disk, records } = rig()
+      const replicas = new Map([[SHARD, replica as unknown as Subject]])
+      const rounds = new SnapshotRounds(clock, taker, replicas)
+      const turn = (): void => {
+        taker.slice(replicas, () => Number.POSITIVE_INFINITY)
+        disk.loop.run()
+      }
+      taker.want(SHARD)
+      for (let n = 0; n < turns; n += 1) turn()
+      assert.deepEqual([taker.isBusy, taker.isTaking], [true, turns === 1])
+      Object.assign(replica, { applied: 1 + writes, bytesSinceSnapshot: writes })
+      let recorded = 0
+      const answers: unknown[] = []
+      rounds.take(ok => answers.push([ok, recorded]))
+      for (let n = 0; n < 10; n += 1) {
+        for (const { write, done } of records.splice(0)) {
+          disk.write(write)
+          recorded = write.snapshot.index
+          done()
+        }
+        turn()
+      }
+      assert.deepEqual([answers, rounds.taken], [[[true, 1 + writes]], 1 + writes])
+    })
+  }
