@@ -133,8 +133,10 @@ function copyCell({ at }: DeliveryStep, source: Journal, cell: Cell, target: Jou
   const { name, kind, dueAt, endedAt, isTimedOut, children } = cell
   const own = target.find(name, true)
   const fills = own?.kind === kind && own.endedAt === 0 && endedAt > 0 && children === null
-  if (own === null ? target.row.cellCount >= CELLS_MAX : !fills) return
+  if (own !== null && !fills) return
   const copy = own ?? target.add(name, kind, cell.startedAt)
+  // Two journals may together exceed the limit. All their cells stay, but the row has no room for such a count.
+  target.row.cellCount = Math.min(target.row.cellCount, CELLS_MAX + 1)
   Object.assign(copy, { dueAt, endedAt, isTimedOut, children })
   copy.record.result = cell.record.result
   for (const [index, mark] of [...(children?.marks ?? '')].entries()) {

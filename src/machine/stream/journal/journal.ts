@@ -156,7 +156,11 @@ export class Journal {
 
   /** Its cells, newest first. The list ends at one that is lost. */
   *cells(from = this.row.newest): Generator<Cell> {
-    for (let [hash, left] = [from, CELLS_MAX]; hash !== 0 && left > 0; left -= 1) {
+    for (
+      let [hash, left] = [from, Math.max(CELLS_MAX, this.row.recordCount)];
+      hash !== 0 && left > 0;
+      left -= 1
+    ) {
       const cell = this.cellAt(hash, true)
       if (cell === null) return
       yield cell
