@@ -262,6 +262,9 @@ async function placeStream(
     return 'why' in plan
       ? omitted(key, obstacleText(name, plan))
       : { ...merged, entries: (plan.isAnew ? old : plan.front).length, isTrimmed: !plan.isAnew }
+  // Only the shard can tell whether the delayed jobs of a queue without entries have lost their journals.
+  if (live !== null && old.entriesAdded === 0 && old.queue?.journals?.size)
+    return { ...merged, entries: 0 }
   if (!isOwn && live !== null && old.length > 0 && beganBefore(live, old))
     return omitted(key, IS_OLDER)
   if (!undoesTrim) return live === null ? { ...kept, warning: NO_JOINS } : kept

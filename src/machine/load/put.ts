@@ -37,9 +37,10 @@ import { JobTable } from '../stream/jobs/table/job-table.ts'
 import { joinTable } from '../stream/jobs/table/joining.ts'
 import { groupsFit } from '../stream/join.ts'
 import { isBlank, joinFactsOf, planJoin } from '../stream/join-plan.ts'
-import { placeJournals } from '../stream/journal/joining.ts'
+import { joinJournals, placeJournals } from '../stream/journal/joining.ts'
 import { merge, mergeRefusal } from '../stream/merge.ts'
 import { Stream } from '../stream/stream.ts'
+import { MIN_ID } from '../stream/stream-id.ts'
 import { joinQueue, loadBacklog, placeQueue } from './backlogs.ts'
 import { CarriedJournals } from './carried-journals.ts'
 import { ALL_DATABASES, FRAME, FRAME_HEAD_BYTES, readPosition } from './frames.ts'
@@ -237,6 +238,11 @@ export class Put {
     }
     const plan = hasJoins ? planJoin(joinFactsOf(live), old, ifExists === 'merge', at.now) : null
     const step = stepOn(keyspace, key, live, at)
+    // A copy without entries may be the live stream before its first one, but its delayed jobs may have lost journals.
+    if (plan === null && old.entriesAdded === 0 && old.queue?.journals?.size) {
+      joinJournals(step, old, () => null, MIN_ID)
+      return true
+    }
     if (plan === null)
       return ifExists === 'merge' && mergeRefusal(live, old, at.now) === null && merge(step, old)
     if ('why' in plan) return false

@@ -11,6 +11,8 @@ import { slotOfKey } from '../../../../src/base/slot.ts'
 import { Layout } from '../../../../src/broker/jobs/layout.ts'
 import { readGlob } from '../../../../src/machine/glob.ts'
 import { ALL_SLOTS } from '../../../../src/machine/slot-states.ts'
+import { TRAIL_STEPS_MAX } from '../../../../src/machine/stream/jobs/trail.ts'
+import { CELLS_MAX } from '../../../../src/machine/stream/journal/format.ts'
 import { routeOf } from '../../../../src/machine/stream/journal/unsent-letters.ts'
 import { Prng } from '../../../sim/prng.ts'
 import { mapOf } from '../../../support/delivery/answers.ts'
@@ -448,4 +450,68 @@ test('a cluster that is too old gets no job that has a journal', () => {
     named.map(({ name }) => name),
     [CELLS, '{q}:later', 'q'],
   )
+})
+
+test('more delayed jobs than the trail holds get their signals back after they have arrived', () => {
+  const q = new Queue()
+  const ids = Array.from({ length: TRAIL_STEPS_MAX + 50 }, (_, n) => `job-${n}`)
+  for (const id of ids) {
+    q.add(id, '', 1_000)
+    q.signal(id, 'early')
+  }
+  q.add('waiting')
+  const backup = sent(q.keys())
+  q.lines('DEL q')
+  q.now += 1
+  q.define()
+  q.pass(1_000)
+  assert.equal(q.lines('XLEN q'), ids.length)
+  q.restore(backup)
+  assert.deepEqual(sorted(q.drain()), sorted(q.cells))
+})
+
+test('a queue that has had only delayed jobs gets their signals back, and revives no job', () => {
+  for (const isLost of [true, false]) {
+    const q = new Queue()
+    for (const [id, delay] of Object.entries({ done: 500, arrived: 1_000, delayed: HOUR })) {
+      q.add(id, '', delay)
+      q.signal(id, 'early')
+    }
+    const backup = sent(q.keys().filter(({ record }) => record.key !== '{q}:later'))
+    if (isLost) q.lines('DEL q')
+    q.define()
+    q.pass(500)
+    q.lines(`XACK q workers ${q.read()[0].entry}`)
+    q.pass(500)
+    q.restore(backup)
+    assert.deepEqual(sorted(q.drain()), { arrived: ['early'], delayed: ['early'] })
+    q.pass(48 * HOUR)
+    assert.equal(q.lines(`EXISTS ${CELLS}`), 0)
+  }
+})
+
+test('a job keeps all its cells, also if old and new ones together exceed the limit', () => {
+  const q = new Queue()
+  const names = (age: string): string[] => Array.from({ length: CELLS_MAX }, (_, n) => age + n)
+  q.add('a', '', HOUR)
+  for (const name of names('old')) q.signal('a', name)
+  const backup = sent(q.keys())
+  q.lines('DEL q')
+  q.now += 1
+  q.define()
+  for (const name of names('new')) q.signal('a', name)
+  q.restore(backup)
+  q.pass(HOUR)
+  const [job] = q.read()
+  assert.equal(q.found(job, q.cells.get('a')).length, 2 * CELLS_MAX)
+  assert.match(String(q.run('XJOB', 'SIGNAL', 'q', 'ID', 'a', 'more', 'a')), /at most 1000/)
+  // A dead letter that comes back beside its retry gets a copy under a new name.
+  q.kill(job)
+  const second = sent(q.keys())
+  q.lines('XJOB RETRY q ID a', 'DEL {q}:dead:workers')
+  q.restore(second)
+  q.lines(`XACK q workers ${q.read()[0].entry}`)
+  const [[letter]] = q.lines('XRANGE {q}:dead:workers - +')
+  q.lines(`XJOB RETRY q ENTRY dead:${letter}`)
+  assert.equal(q.found(q.read()[0], q.cells.get('a')).length, 2 * CELLS_MAX)
 })
