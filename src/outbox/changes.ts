@@ -3,6 +3,9 @@
 // A removal frees an id, so the id cannot make repetitions harmless. Instead, a change is sent only when the earlier
 // rows of its job have left the table, and the later ones only when it has left too. So after a crash, a relay can
 // repeat only the last thing that was done to a job. Rows count as one job's if they have the same queue and id.
+//
+// A removal may still arrive after another relay has gone on. So the relay first looks the job up, then reads the row
+// again, and removes only the job that it has seen. While the row is in the table, no later row has added a job.
 
 import { crc32 } from 'node:zlib'
 import { getOrMake } from '../base/get-or-make.ts'
@@ -15,7 +18,14 @@ import { explain, isRefusal, isRejection, queueText } from './refusals.ts'
 import type { RowChange } from './row-job.ts'
 import type { Settler } from './settler.ts'
 import { type Outcome, verdictOf } from './shipment.ts'
-import { type Columns, type OutboxTable, READ_BYTES, type Row, type Verdict } from './table.ts'
+import {
+  type Columns,
+  type OutboxTable,
+  type PartitionNote,
+  READ_BYTES,
+  type Row,
+  type Verdict,
+} from './table.ts'
 import type { Troubles } from './troubles.ts'
 
 /** With so many changes, the relay reads no newer rows until some have gone. */
@@ -25,6 +35,7 @@ const CALLS_BYTES_MAX = 4 * READ_BYTES
 /** A queue whose shard is down must leave calls to other queues, and its repetitions must leave some to new rows. */
 const QUEUE_CALLS_MAX = 256
 const QUEUE_REPEATS_MAX = 32
+const REMOVAL_CALLS = 2
 const RETRY_MS: Ms = 1_000
 const RECHECK_MS: Ms = 100
 /** The question for earlier rows passes over the whole backlog, so a pause of so many times its length follows. */
@@ -49,6 +60,8 @@ type Change = {
   /** `behind`: an earlier row of its job may still be in the table. */
   state: 'behind' | 'free' | 'sending' | 'settled'
   dueAt: Ms
+  /** When the job of a removal was added, or 0 if there is none. Null: it has yet to be looked up. */
+  addedAt: Ms | null
   /** `isSilent`: no node has refused it. */
   failure: { readonly since: Ms; readonly isSilent: boolean } | null
 }
@@ -57,7 +70,9 @@ type Call = {
   readonly queue: string
   readonly abort: AbortController
   readonly ended: Promise<void>
-  outcome?: Outcome
+  /** The row says that its queue has had partitions. */
+  readonly isNoted: boolean
+  outcome?: Outcome | Ms
 }
 
 export class Changes {
@@ -108,7 +123,14 @@ export class Changes {
     const known = line[index]?.row
     if (known?.position === row.position && known.insertedAt === row.insertedAt) return
     const own = { ...row, columns: '' }
-    line.splice(index + 1, 0, { row: own, job, state: 'behind', dueAt: 0, failure: null })
+    line.splice(index + 1, 0, {
+      row: own,
+      job,
+      state: 'behind',
+      dueAt: 0,
+      addedAt: null,
+      failure: null,
+    })
     if (this.#size === 0 || position > this.#lastPosition) this.#lastPosition = position
     this.#size += 1
     this.#lookAt = 0
@@ -135,12 +157,14 @@ export class Changes {
     if (!isAwaited && clock.monotonic() < this.#lookAt) return this.#size < size
     this.#lookAt = clock.monotonic() + RECHECK_MS
     await this.#check(isAwaited)
-    const fresh = await this.#send()
-    if (isAwaited && fresh.length > 0) {
+    for (let calls = REMOVAL_CALLS; calls > 0; calls -= 1) {
+      const fresh = await this.#send()
+      if (!isAwaited || fresh.length === 0) break
       const impatience = new AbortController()
       await Promise.race([Promise.all(fresh), clock.sleep(PATIENCE_MS, impatience.signal)])
       impatience.abort()
       await this.#collect()
+      if (!this.#firstOfJobs('free', Infinity).some(({ addedAt }) => addedAt !== null)) break
     }
     return this.#size < size
   }
@@ -233,22 +257,29 @@ export class Changes {
 
   #call(change: Change, current: RowChange): Call {
     const abort = new AbortController()
-    const ended = this.#ports.sender.change(current, abort.signal).then(outcome => {
+    const ended = this.#ports.sender.change(current, abort.signal, change.addedAt).then(outcome => {
       call.outcome = outcome
     })
-    const call: Call = { queue: current.change.queue, abort, ended }
+    const isNoted = current.hadPartitions !== undefined
+    const call: Call = { queue: current.change.queue, abort, ended, isNoted }
     change.state = 'sending'
     this.#calls.set(change, call)
     return call
   }
 
   async #collect(): Promise<void> {
-    const { settler, troubles, clock } = this.#ports
+    const { table, sender, settler, troubles, clock } = this.#ports
     const verdicts: Verdict[] = []
-    for (const [change, { queue, abort, outcome }] of this.#calls) {
+    const notes: PartitionNote[] = []
+    for (const [change, { queue, abort, isNoted, outcome }] of this.#calls) {
       if (outcome === undefined) continue
       this.#calls.delete(change)
       this.#lookAt = 0
+      change.addedAt = typeof outcome === 'number' ? outcome : null
+      if (typeof outcome === 'number') {
+        change.state = 'free'
+        continue
+      }
       if (outcome === null || isRejection(outcome)) {
         change.state = 'settled'
         this.#settled.add(change)
@@ -263,10 +294,13 @@ export class Changes {
       const since = change.failure?.since ?? clock.monotonic()
       change.failure = { since, isSilent: !isRefusal(outcome) }
       this.#failed.add(change)
+      const partitions = sender.partitionsOf(queue)
+      if (partitions > 0 && !isNoted) notes.push({ ...change.row, partitions })
       const rows = `signals or removals of ${queueText(queue)}`
       troubles.begin('changes', `${rows} wait for the cluster: ${explain(outcome)}`)
     }
     await settler.settle(verdicts)
+    if (notes.length > 0) await table.notePartitions(notes)
     for (const change of this.#settled) if (!settler.has(change.row)) this.#forget(change)
   }
 

@@ -10,7 +10,7 @@ import { ReplyError, SlotcastError, UsageError } from '../client/errors.ts'
 import { sendChange } from '../client/jobs/job-change.ts'
 import type { Destination } from '../client/jobs/new-job.ts'
 import { jobOf, type QueueOptions, type RowChange, type RowJob } from './row-job.ts'
-import { type Isolation, type Outcome, Shipment } from './shipment.ts'
+import { type Isolation, locateFormer, type Outcome, Shipment } from './shipment.ts'
 import type { Row } from './table.ts'
 
 /** The ids must outlast the relay's own retries, and the takeover by another relay. */
@@ -96,12 +96,28 @@ export class JobSender {
     return shipment
   }
 
-  /** Signals or removes a job. A job that is unknown counts as removed. */
-  async change({ row, change }: RowChange, abort: AbortSignal): Promise<Outcome> {
-    const call = { signal: abort, deadlineMs: CHANGE_MS }
+  /** Signals or removes a job. A job that is unknown counts as removed. See `sendChange` for the times. */
+  async change(
+    { row, change, hadPartitions }: RowChange,
+    abort: AbortSignal,
+    addedAt: Ms | null,
+  ): Promise<Outcome | Ms> {
+    const [parts, call] = [partsOf(this.#client), { signal: abort, deadlineMs: CHANGE_MS }]
+    const had = this.partitionsOf(change.queue) || hadPartitions
+    // A partitioned queue that was lost knows no job, but its restore brings them back.
+    const failIfLost = async (): Promise<void> => {
+      if (had !== undefined) await locateFormer(parts.locator, change.queue, had, call)
+    }
     try {
-      const outcome = await sendChange(partsOf(this.#client), change, call)
-      return outcome === 'accepted' ? null : new UsageError(UNHEARD[outcome])
+      const outcome = await sendChange(parts, change, addedAt, call).catch(async error => {
+        if (error instanceof ReplyError && error.reason === 'NO_SUCH_JOB') await failIfLost()
+        throw error
+      })
+      if (typeof outcome === 'number') return outcome
+      if (outcome === 'unknown') await failIfLost()
+      return outcome === 'accepted' || outcome === 'unknown'
+        ? null
+        : new UsageError(UNHEARD[outcome])
     } catch (error) {
       if (!(error instanceof SlotcastError)) throw error
       return row.bytes > FITTING_BYTES && isOversized(error) ? new UsageError(error.message) : error

@@ -71,7 +71,7 @@ export type RowJob = {
   readonly hadPartitions: number | undefined
 }
 
-export type RowChange = { readonly row: Row; readonly change: JobChange }
+export type RowChange = Pick<RowJob, 'row' | 'hadPartitions'> & { readonly change: JobChange }
 
 /**
  * @param destinationOf checks the name and the options of a queue
@@ -89,7 +89,9 @@ export function jobOf(
   if (signal !== undefined && remove) throw new UsageError('a row cannot both signal and remove')
   if (signal !== undefined || remove) {
     destinationOf(queue, {})
-    return { row, change: changeOf(columns, signal, given) }
+    const { hadPartitions } = given
+    if (hadPartitions !== undefined) checkPartitions(queue, hadPartitions)
+    return { row, change: changeOf(columns, signal, given), hadPartitions }
   }
   const { fields, delayMs, rememberIdsMs, partitions, hadPartitions, tenant, ...others } = given
   for (const count of [partitions, hadPartitions])

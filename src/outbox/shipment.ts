@@ -117,8 +117,7 @@ export class Shipment implements JobCaller {
     const call = { signal: this.#abort.signal }
     try {
       if (had === undefined) await locator.locate(name, { partitions }, call)
-      else if ((await locator.locate(name, {}, call)).length === 0)
-        await locator.locate(name, { missing: partitionKeysOf(name, had)[0] }, call)
+      else await locateFormer(locator, name, had, call)
     } catch (error) {
       if (!isRejection(error)) throw error
     }
@@ -148,6 +147,17 @@ export class Shipment implements JobCaller {
     }
     return { verdicts, stop }
   }
+}
+
+/** Looks up a queue that has had so many partitions. @throws ReplyError if it was lost */
+export async function locateFormer(
+  locator: AddingParts['locator'],
+  queue: string,
+  had: number,
+  call: { readonly signal: AbortSignal },
+): Promise<void> {
+  if ((await locator.locate(queue, {}, call)).length === 0)
+    await locator.locate(queue, { missing: partitionKeysOf(queue, had)[0] }, call)
 }
 
 export function verdictOf({ position, insertedAt }: Row, why: string | null): Verdict {

@@ -56,6 +56,8 @@ export type JobName = {
   readonly name: string
   /** The `id` belongs to it. An entry or a schedule of another tenant is not found. Empty: there is none. */
   readonly tenant?: string | undefined
+  /** A removal by `id` spares a job that was added at another time. */
+  readonly addedAt?: Ms | undefined
 }
 export type PageRequest = {
   readonly listed: Listed
@@ -460,7 +462,11 @@ export class Lookups {
 
   #wordsOn(action: Action | 'GET' | 'SIGNAL', index: number, job: JobName): string[] {
     const key = this.#layout.keys[index] as string
-    return ['XJOB', action, key, job.by, job.name, ...tenantWords(job), ...this.#ofGroup]
+    const words = ['XJOB', action, key, job.by, job.name, ...tenantWords(job), ...this.#ofGroup]
+    const isFenced = action === 'REMOVE' && job.by === 'id' && job.addedAt !== undefined
+    if (!isFenced || this.#group !== WORKERS) return words
+    const { level } = this.#commands.ports.directory.map()
+    return level < TENANTS_LEVEL ? words : [...words, 'ADDED', String(job.addedAt)]
   }
 
   #ask(index: number, asked: JobName, done: Done<Found | null>): void {

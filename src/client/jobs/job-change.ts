@@ -1,8 +1,10 @@
 // Signals or removes a job for the relay of the outbox. Unlike a queue's methods, it passes JSON on unchanged, and
-// repeats a removal at another node, since the relay adds no job with that id meanwhile.
+// repeats a removal at another node, since that names its job by the time of the add too.
 
 import { JOURNAL_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
+import type { Ms } from '../../base/types.ts'
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
+import { durationOf, msOf } from '../consume/duration.ts'
 import type { CallOptions } from '../executor.ts'
 import type { QueueHost } from './queue.ts'
 import type { SignalOutcome } from './steps.ts'
@@ -15,18 +17,29 @@ export type JobChange = {
   readonly signal: { readonly name: string; readonly json: string } | null
 }
 
-/** A removal is accepted also if the job is unknown. @throws SlotcastError */
+/**
+ * A removal takes two calls. The first only returns when its job was added, or 0, and the second must get that time.
+ *
+ * @returns `unknown`: the removal has found no job
+ * @throws SlotcastError
+ */
 export async function sendChange(
   { calls, version }: Pick<QueueHost, 'calls' | 'version'>,
   { queue, id, tenant, signal }: JobChange,
+  addedAt: Ms | null,
   call: CallOptions,
-): Promise<SignalOutcome> {
+): Promise<SignalOutcome | 'unknown' | Ms> {
   const job = { by: { $case: 'id', value: id }, tenant } as const
   // An older node would ignore the tenant, and remove another job.
   if (tenant !== undefined) await version.require('tenant', call, TENANTS_LEVEL)
   if (signal === null) {
-    await calls.changing(JobServiceService.remove, { queue, job, beforeArrival: false }, call)
-    return 'accepted'
+    if (addedAt === null) {
+      const found = await calls.repeating(JobServiceService.get, { queue, job }, call)
+      return found.job?.addTime ? msOf(found.job.addTime) : 0
+    }
+    const request = { queue, job, beforeArrival: false, addTime: durationOf(addedAt) }
+    const { removed } = await calls.changing(JobServiceService.remove, request, call)
+    return removed ? 'accepted' : 'unknown'
   }
   await version.require('signal', call, JOURNAL_LEVEL)
   const request = { queue, job, name: signal.name, value: Buffer.from(signal.json) }

@@ -3,7 +3,10 @@
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { addingParts } from '../../../src/client/client.ts'
 import { namedOf } from '../../../src/client/entry.ts'
+import { Changes } from '../../../src/outbox/changes.ts'
+import { JobSender } from '../../../src/outbox/job-sender.ts'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { startPostgres } from '../../support/postgres.ts'
 import { until } from '../../support/until.ts'
@@ -187,10 +190,94 @@ async function isRejected() {
   await worker.close()
 }
 
+/** A relay's own parts in this process. Its removals are held back until `thaw`, as on a frozen machine. */
+async function frozenRelay(table: string) {
+  const own = await cluster.connect()
+  const sender = new JobSender(async () => own, null)
+  await sender.connect()
+  const [frozen, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const { calls } = addingParts.get(own)
+  const changing = calls.changing.bind(calls)
+  let delivered: Promise<unknown> = Promise.resolve()
+  calls.changing = (method, request, options) => {
+    frozen.resolve()
+    delivered = thawed.promise.then(() =>
+      changing(method, request, { ...options, deadlineMs: 500 }),
+    )
+    return delivered
+  }
+  const columns = { queue: table, id: 'x', json: 'null', at: null, options: '{"remove":true}' }
+  const row = { position: '1', insertedAt: '0', queueHash: '0', bytes: 1, columns }
+  const changes = new Changes({
+    sender,
+    table: { fetch: async rows => rows.map(() => row), behindOthers: async () => new Set() },
+    settler: { settle: async () => {} },
+    clock: { monotonic: () => performance.now(), sleep },
+    hasLock: () => true,
+  })
+  changes.note(row)
+  let isFrozen = false
+  void frozen.promise.then(() => (isFrozen = true))
+  await until(async () => (await changes.advance(false)) || isFrozen, 'it freezes', WAIT_MS)
+  return async function thaw() {
+    thawed.resolve()
+    await delivered.catch(() => {})
+    await sender.close()
+  }
+}
+
+async function staleRemoval(table: string, partitions?: number) {
+  await using site = await open(table, { partitions })
+  const { db, queue } = site
+  await queue.add('old', { id: 'x', order: 'a' })
+  await queue.removeInTransaction(db, 'x', { table })
+  const thaw = await frozenRelay(table)
+  await queue.addInTransaction(db, 'new', { id: 'x', order: 'b', table })
+  using _ = await site.start()
+  await drained(database, table)
+  await thaw()
+  assert.equal((await queue.get('x'))?.data, 'new')
+}
+
+async function waitsForLostQueue() {
+  const table = 'lost'
+  await using site = await open(table, { partitions: 2 })
+  const { db, queue } = site
+  await queue.addInTransaction(db, 'old', { id: 'x', table })
+  {
+    using first = await site.start()
+    await drained(database, table)
+    await queue.delete()
+    await queue.removeInTransaction(db, 'x', { table })
+    await queue.signalInTransaction(db, 'y', 'go', 1, { table })
+    const noted = `SELECT FROM ${table} WHERE options::text LIKE '%hadPartitions%'`
+    await until(async () => (await database.sql(noted)).length === 2, 'both rows wait', 20_000)
+    first.child.kill('SIGKILL')
+  }
+  {
+    using next = await site.start()
+    await next.shows({ waiting_queues: 1 })
+    assert.deepEqual(await errorsIn(table), [
+      ['x', null],
+      ['y', null],
+    ])
+    next.child.kill('SIGKILL')
+  }
+  await client.queue(table, { partitions: 2 }).configure({})
+  for (const id of ['x', 'y']) await queue.add('restored', { id })
+  using _ = await site.start()
+  await drained(database, table)
+  assert.deepEqual([await queue.get('x'), await errorsIn(table)], [undefined, []])
+}
+
 describe('rows that signal or remove a job', { concurrency: 3 }, () => {
   test('they follow their job into any partition, with an ordering key or a tenant', followsItsJob)
   test('after a crash, a job that was added and removed is not added again', addThenRemove)
   test('after a crash, a job that was removed and added again is not lost', removeThenAdd)
+  test('the removal of a frozen relay spares the next job with that id', () =>
+    staleRemoval('stale'))
+  test('it also spares that job in another partition', () => staleRemoval('stale_wide', 8))
+  test('they wait for a partitioned queue that was lost, also in the next relay', waitsForLostQueue)
   test('a signal that is repeated after its job has ended holds nothing up', signalIsRepeated)
   test('a signal that its job does not get stays in the table, and can be sent again', isRejected)
 })

@@ -867,7 +867,11 @@ type JobServiceRemoveRequest struct {
 	// Deletes only a schedule, or a job that has not arrived yet, and leaves its `id` taken (XDEL).
 	BeforeArrival bool `protobuf:"varint,3,opt,name=before_arrival,json=beforeArrival,proto3" json:"before_arrival,omitempty"`
 	// With a group other than `workers`, it deletes only that group's dead job. That needs cluster version 15.
-	Group         *string `protobuf:"bytes,4,opt,name=group,proto3,oneof" json:"group,omitempty"`
+	Group *string `protobuf:"bytes,4,opt,name=group,proto3,oneof" json:"group,omitempty"`
+	// The `add_time` that Get has shown for this `id`, or zero if it has found no job. The call fails with TRYAGAIN if
+	// another job has the `id`, or a restore may yet bring one. It is ignored with `before_arrival` or a further group,
+	// and below cluster version 16.
+	AddTime       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=add_time,json=addTime,proto3,oneof" json:"add_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -928,6 +932,13 @@ func (x *JobServiceRemoveRequest) GetGroup() string {
 		return *x.Group
 	}
 	return ""
+}
+
+func (x *JobServiceRemoveRequest) GetAddTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AddTime
+	}
+	return nil
 }
 
 // Response message for JobService.Remove.
@@ -2529,13 +2540,15 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05group\x18\x03 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
 	"\x06_group\"3\n" +
 	"\x17JobServiceRetryResponse\x12\x18\n" +
-	"\aretried\x18\x01 \x01(\bR\aretried\"\xa7\x01\n" +
+	"\aretried\x18\x01 \x01(\bR\aretried\"\xf0\x01\n" +
 	"\x17JobServiceRemoveRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12%\n" +
 	"\x0ebefore_arrival\x18\x03 \x01(\bR\rbeforeArrival\x12\x19\n" +
-	"\x05group\x18\x04 \x01(\tH\x00R\x05group\x88\x01\x01B\b\n" +
-	"\x06_group\"4\n" +
+	"\x05group\x18\x04 \x01(\tH\x00R\x05group\x88\x01\x01\x12:\n" +
+	"\badd_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampH\x01R\aaddTime\x88\x01\x01B\b\n" +
+	"\x06_groupB\v\n" +
+	"\t_add_time\"4\n" +
 	"\x18JobServiceRemoveResponse\x12\x18\n" +
 	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x85\x01\n" +
 	"\x17JobServiceSignalRequest\x12\x14\n" +
@@ -2735,12 +2748,12 @@ var file_slotcast_v1_job_service_proto_goTypes = []any{
 	(*Job)(nil),                               // 45: slotcast.v1.Job
 	(JobState)(0),                             // 46: slotcast.v1.JobState
 	(*JobFilter)(nil),                         // 47: slotcast.v1.JobFilter
-	(*QueueSettings)(nil),                     // 48: slotcast.v1.QueueSettings
-	(*TenantSettings)(nil),                    // 49: slotcast.v1.TenantSettings
-	(*TenantStatus)(nil),                      // 50: slotcast.v1.TenantStatus
-	(*JobCounts)(nil),                         // 51: slotcast.v1.JobCounts
-	(*JobIds)(nil),                            // 52: slotcast.v1.JobIds
-	(*timestamppb.Timestamp)(nil),             // 53: google.protobuf.Timestamp
+	(*timestamppb.Timestamp)(nil),             // 48: google.protobuf.Timestamp
+	(*QueueSettings)(nil),                     // 49: slotcast.v1.QueueSettings
+	(*TenantSettings)(nil),                    // 50: slotcast.v1.TenantSettings
+	(*TenantStatus)(nil),                      // 51: slotcast.v1.TenantStatus
+	(*JobCounts)(nil),                         // 52: slotcast.v1.JobCounts
+	(*JobIds)(nil),                            // 53: slotcast.v1.JobIds
 	(*JobServiceWorkRequest)(nil),             // 54: slotcast.v1.JobServiceWorkRequest
 	(*JobServiceWorkResponse)(nil),            // 55: slotcast.v1.JobServiceWorkResponse
 }
@@ -2760,67 +2773,68 @@ var file_slotcast_v1_job_service_proto_depIdxs = []int32{
 	9,  // 12: slotcast.v1.JobServiceListResponse.missing:type_name -> slotcast.v1.MissingPartition
 	44, // 13: slotcast.v1.JobServiceRetryRequest.job:type_name -> slotcast.v1.JobSelector
 	44, // 14: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
-	44, // 15: slotcast.v1.JobServiceSignalRequest.job:type_name -> slotcast.v1.JobSelector
-	48, // 16: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	49, // 17: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
-	50, // 18: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
-	46, // 19: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
-	47, // 20: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
-	46, // 21: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
-	47, // 22: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
-	48, // 23: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	51, // 24: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
-	28, // 25: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	39, // 26: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	52, // 27: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
-	51, // 28: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	53, // 29: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	41, // 30: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
-	0,  // 31: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	0,  // 32: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
-	54, // 33: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 34: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 35: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 36: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 37: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 38: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 39: slotcast.v1.JobService.Signal:input_type -> slotcast.v1.JobServiceSignalRequest
-	16, // 40: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	18, // 41: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
-	20, // 42: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
-	22, // 43: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
-	24, // 44: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
-	26, // 45: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	29, // 46: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	31, // 47: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	33, // 48: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	35, // 49: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
-	37, // 50: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 51: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	1,  // 52: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
-	55, // 53: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 54: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 55: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 56: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 57: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 58: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 59: slotcast.v1.JobService.Signal:output_type -> slotcast.v1.JobServiceSignalResponse
-	17, // 60: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	19, // 61: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
-	21, // 62: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
-	23, // 63: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
-	25, // 64: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
-	27, // 65: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	30, // 66: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	32, // 67: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	34, // 68: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	36, // 69: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
-	38, // 70: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	51, // [51:71] is the sub-list for method output_type
-	31, // [31:51] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	48, // 15: slotcast.v1.JobServiceRemoveRequest.add_time:type_name -> google.protobuf.Timestamp
+	44, // 16: slotcast.v1.JobServiceSignalRequest.job:type_name -> slotcast.v1.JobSelector
+	49, // 17: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	50, // 18: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
+	51, // 19: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
+	46, // 20: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
+	47, // 21: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	46, // 22: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
+	47, // 23: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	49, // 24: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	52, // 25: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	28, // 26: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
+	39, // 27: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	53, // 28: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
+	52, // 29: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	48, // 30: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	41, // 31: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
+	0,  // 32: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	0,  // 33: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	54, // 34: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 35: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 36: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 37: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 38: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 39: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 40: slotcast.v1.JobService.Signal:input_type -> slotcast.v1.JobServiceSignalRequest
+	16, // 41: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	18, // 42: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
+	20, // 43: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
+	22, // 44: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
+	24, // 45: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
+	26, // 46: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	29, // 47: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	31, // 48: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	33, // 49: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	35, // 50: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
+	37, // 51: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 52: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 53: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	55, // 54: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 55: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 56: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 57: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 58: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 59: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 60: slotcast.v1.JobService.Signal:output_type -> slotcast.v1.JobServiceSignalResponse
+	17, // 61: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	19, // 62: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
+	21, // 63: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
+	23, // 64: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
+	25, // 65: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
+	27, // 66: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	30, // 67: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	32, // 68: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	34, // 69: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	36, // 70: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
+	38, // 71: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	52, // [52:72] is the sub-list for method output_type
+	32, // [32:52] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }

@@ -218,7 +218,15 @@ export interface JobServiceRemoveRequest {
   /** Deletes only a schedule, or a job that has not arrived yet, and leaves its `id` taken (XDEL). */
   beforeArrival: boolean;
   /** With a group other than `workers`, it deletes only that group's dead job. That needs cluster version 15. */
-  group?: string | undefined;
+  group?:
+    | string
+    | undefined;
+  /**
+   * The `add_time` that Get has shown for this `id`, or zero if it has found no job. The call fails with TRYAGAIN if
+   * another job has the `id`, or a restore may yet bring one. It is ignored with `before_arrival` or a further group,
+   * and below cluster version 16.
+   */
+  addTime?: Timestamp | undefined;
 }
 
 /** Response message for JobService.Remove. */
@@ -1812,7 +1820,7 @@ export const JobServiceRetryResponse: MessageFns<JobServiceRetryResponse> = {
 };
 
 function createBaseJobServiceRemoveRequest(): JobServiceRemoveRequest {
-  return { queue: "", job: undefined, beforeArrival: false, group: undefined };
+  return { queue: "", job: undefined, beforeArrival: false, group: undefined, addTime: undefined };
 }
 
 export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
@@ -1828,6 +1836,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     }
     if (message.group !== undefined) {
       writer.uint32(34).string(message.group);
+    }
+    if (message.addTime !== undefined) {
+      Timestamp.encode(message.addTime, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -1877,6 +1888,14 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
             message.group = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.addTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1899,6 +1918,11 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
         ? globalThis.Boolean(object.before_arrival)
         : false,
       group: isSet(object.group) ? globalThis.String(object.group) : undefined,
+      addTime: isSet(object.addTime)
+        ? fromJsonTimestamp(object.addTime)
+        : isSet(object.add_time)
+        ? fromJsonTimestamp(object.add_time)
+        : undefined,
     };
   },
 
@@ -1916,6 +1940,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     if (message.group !== undefined) {
       obj.group = message.group;
     }
+    if (message.addTime !== undefined) {
+      obj.addTime = fromTimestamp(message.addTime).toISOString();
+    }
     return obj;
   },
 
@@ -1928,6 +1955,9 @@ export const JobServiceRemoveRequest: MessageFns<JobServiceRemoveRequest> = {
     message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
     message.beforeArrival = object.beforeArrival ?? false;
     message.group = object.group ?? undefined;
+    message.addTime = (object.addTime !== undefined && object.addTime !== null)
+      ? Timestamp.fromPartial(object.addTime)
+      : undefined;
     return message;
   },
 };

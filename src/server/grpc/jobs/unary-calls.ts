@@ -1,5 +1,6 @@
 // The unary calls of JobService.
 
+import type { Ms } from '../../../base/types.ts'
 import type { Cancel } from '../../../broker/forwarding/port.ts'
 import { type AddedJob, BATCH_JOBS_MAX } from '../../../broker/jobs/adding.ts'
 import type { JobCaller } from '../../../broker/jobs/commands.ts'
@@ -62,7 +63,8 @@ function foundOf(job: JobInfo | null): wire.JobServiceGetResponse {
 
 export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
   const cancel = onJob<boolean>((caller, job, done) => jobs.cancel(caller, job, done))
-  const remove = onJob<boolean>((caller, job, done) => jobs.remove(caller, job, done))
+  const remove = (addedAt: Ms | undefined): Begin<wire.JobServiceGetRequest, boolean> =>
+    onJob((caller, job, done) => jobs.remove(caller, { ...job, addedAt }, done))
   const adding = (isBatch: boolean): object =>
     unary(
       (caller, request: wire.JobServiceAddRequest, done: Done<AddedJob[]>) => {
@@ -103,7 +105,7 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
     ),
     remove: unary(
       (caller, request: wire.JobServiceRemoveRequest, done: Done<boolean>) =>
-        (request.beforeArrival ? cancel : remove)(caller, request, done),
+        (request.beforeArrival ? cancel : remove(msOf(request.addTime)))(caller, request, done),
       removed => ({ removed }),
     ),
     signal: unary(

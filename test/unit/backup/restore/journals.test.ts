@@ -515,3 +515,16 @@ test('a job keeps all its cells, also if old and new ones together exceed the li
   q.lines(`XJOB RETRY q ENTRY dead:${letter}`)
   assert.equal(q.found(q.read()[0], q.cells.get('a')).length, 2 * CELLS_MAX)
 })
+
+test('the removal of a relay waits while a restore may still bring its job', () => {
+  const q = new Queue()
+  q.add('a')
+  const backup = sent(q.keys())
+  q.lines('FLUSHALL')
+  const remove = (addedAt: number): string =>
+    String(q.run('XJOB', 'REMOVE', 'q', 'ID', 'a', 'ADDED', addedAt))
+  // The relay has looked before the job was back, and so has seen none.
+  q.restore(backup, 'join', () => assert.match(remove(0), /TRYAGAIN/))
+  assert.match(remove(0), /TRYAGAIN/)
+  assert.deepEqual([remove(START), remove(START), remove(0)], ['1', '0', '0'])
+})

@@ -138,16 +138,18 @@ class JobServiceRetryResponse(_message.Message):
     def __init__(self, retried: bool = ...) -> None: ...
 
 class JobServiceRemoveRequest(_message.Message):
-    __slots__ = ("queue", "job", "before_arrival", "group")
+    __slots__ = ("queue", "job", "before_arrival", "group", "add_time")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
     BEFORE_ARRIVAL_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
+    ADD_TIME_FIELD_NUMBER: _ClassVar[int]
     queue: str
     job: _job_pb2.JobSelector
     before_arrival: bool
     group: str
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: bool = ..., group: _Optional[str] = ...) -> None: ...
+    add_time: _timestamp_pb2.Timestamp
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: bool = ..., group: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JobServiceRemoveResponse(_message.Message):
     __slots__ = ("removed",)

@@ -87,11 +87,15 @@ import { queueCommands } from './xjob-queues.ts'
 const badSelector = fail('ERR a job is named by ID, ENTRY or SCHEDULE')
 const badId = fail(`ERR the id or name of a job must have 1 to ${limits.keyBytesMax} bytes`)
 const badLocation = fail('ERR the entry of a job is an ID, perhaps after later: or dead:')
+const isOther = fail('TRYAGAIN another job has this id now')
+const mayCome = fail('TRYAGAIN a restore is running, and may yet bring this job')
 
 type Named = OnQueue & { readonly job: JobSelector | { readonly schedule: string } }
 /** With `only`, a job is left alone unless it has this state and fits the filter. */
 type Change = Named & {
   readonly only: { readonly listed: Listed; readonly filter: JobFilter } | null
+  /** The time of the add of the job that the caller has seen, or 0 if it has seen none. */
+  readonly addedAt?: Ms
 }
 
 function parseLocation(argv: Argv, i: number): JobLocation | null {
@@ -116,10 +120,16 @@ function hasCondition(argv: Argv): boolean {
   return argv.count > namedWordsOf(argv) + 1 && argv.is(namedWordsOf(argv), 'IF')
 }
 
+/** Whether `ADDED ms` ends a removal. */
+function hasFence(argv: Argv): boolean {
+  const i = namedWordsOf(argv)
+  return argv.count === i + 2 && argv.is(i, 'ADDED') && argv.is(1, 'REMOVE') && argv.is(3, 'ID')
+}
+
 function levelOfNamed(argv: Argv): Level {
   const location = argv.is(3, 'ENTRY') ? parseLocation(argv, 4)?.location : undefined
   const namesTenant = hasTenant(argv) || tenantAt(location ?? '') !== null
-  if (namesTenant || hasCondition(argv)) return TENANTS_LEVEL
+  if (namesTenant || hasCondition(argv) || hasFence(argv)) return TENANTS_LEVEL
   return argv.count > NAMED_WORDS ? SHARED_QUEUES_LEVEL : JOBS_LEVEL
 }
 
@@ -235,6 +245,12 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
 }
 
 function parseChange(argv: Argv): Change | ErrorReply {
+  if (hasFence(argv)) {
+    const addedAt = parseBetween(argv, argv.count - 1, 'ADDED', 0, Number.MAX_SAFE_INTEGER)
+    const named = parseNamed(argv, { key: argv.latin1(2) })
+    if (isError(addedAt)) return syntaxError
+    return isError(named) ? named : { ...named, former: syntaxError, only: null, addedAt }
+  }
   if (!hasCondition(argv)) {
     const named = parseNamed(argv)
     return isError(named) ? named : { ...named, only: null }
@@ -253,6 +269,20 @@ function isAllowed(queue: JobQueue, selector: JobSelector, { only }: Change): bo
   return job !== null && listedAs(job) === only.listed && fits(only.filter, job)
 }
 
+/** A removal that was on its way for long must spare a later job, and one that comes early must not miss its own. */
+function fenceFault(
+  queue: JobQueue,
+  selector: JobSelector,
+  { addedAt }: Change,
+): ErrorReply | null {
+  if (addedAt === undefined) return null
+  const job = queue.find(selector)
+  if (job !== null && job.addedAt !== addedAt) return isOther
+  return queue.state.shared.load !== 0 && (job === null || (job.state === 'dead' && !job.fields))
+    ? mayCome
+    : null
+}
+
 function writing(name: string, act: typeof retryJob): CommandSpec {
   return command<Change>(name, {
     parse: parseChange,
@@ -266,7 +296,8 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
       const selector = currentOf(state, args, at.level)
       const isDone = isError(selector)
         ? selector
-        : isAllowed(queue, selector, args) && act(queue, selector, at)
+        : (fenceFault(queue, selector, args) ??
+          (isAllowed(queue, selector, args) && act(queue, selector, at)))
       return isError(isDone) ? isDone : integer(Number(isDone))
     },
   })
@@ -433,6 +464,8 @@ const TABLE_HELP = [
   '    List only the jobs that fit. SOFAR leaves out those that come after the first page.',
   'REMOVE or RETRY ... IF <state> [TENANT <name>] [PREFIX <id>] [ERROR <text>] [GROUP <group>]',
   '    Leave the job alone unless it has this state and fits.',
+  'REMOVE <key> ID <id> [TENANT <name>] ADDED <milliseconds>',
+  '    Fail if the job was added at another time, or a restore may yet bring it.',
   'SIGNAL <key> <ID id | ENTRY entry> [TENANT <name>] <signal> <value>',
   '    Give a job the value that it waits for, or will wait for.',
   'CELLS <key> <entry> <cursor>',
