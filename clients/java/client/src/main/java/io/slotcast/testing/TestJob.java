@@ -207,9 +207,7 @@ public final class TestJob<T> implements Job<T> {
 
   @Override
   public <R, E extends Exception> R step(String name, Type resultType, StepFunction<R, E> function) throws E {
-    R result = function.run();
-    journal.steps.put(name, result);
-    return result;
+    return journal.step(name, function);
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.slotcast.jobs.ChildOutcome;
 import io.slotcast.jobs.Children;
 import io.slotcast.jobs.ChildrenFailedException;
 import io.slotcast.jobs.ParkedException;
+import io.slotcast.jobs.StepFunction;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -22,6 +23,7 @@ final class TestJournal {
   final Map<String, Duration> sleeps = newMap();
   final Map<String, Optional<Duration>> waits = newMap();
   final Map<String, Children<?>> children = newMap();
+  private final ThreadLocal<@Nullable ParkedException> lastParking = new ThreadLocal<>();
 
   private static <V> Map<String, V> newMap() {
     return Collections.synchronizedMap(new LinkedHashMap<>());
@@ -33,11 +35,25 @@ final class TestJournal {
     }
   }
 
+  /** A step parks with any wait inside it, as in a worker, even if its function catches that. */
+  <R, E extends Exception> R step(String name, StepFunction<R, E> function) throws E {
+    ParkedException before = lastParking.get();
+    R result = function.run();
+    if (lastParking.get() != before) throw lastParking.get();
+    steps.put(name, result);
+    return result;
+  }
+
+  private ParkedException park(String name) {
+    lastParking.set(new ParkedException(name));
+    return lastParking.get();
+  }
+
   @SuppressWarnings("unchecked")
   <V> Optional<V> waitFor(String name, @Nullable Duration timeout) {
     waits.put(name, Optional.ofNullable(timeout));
     var value = (V) signals.get(name);
-    if (value == null && timeout == null) throw new ParkedException(name);
+    if (value == null && timeout == null) throw park(name);
     return Optional.ofNullable(value);
   }
 
@@ -46,7 +62,7 @@ final class TestJournal {
     children.put(name, started);
     int count = started.jobs().size();
     List<ChildOutcome> given = outcomes.getOrDefault(name, count == 0 ? List.of() : null);
-    if (given == null) throw new ParkedException(name);
+    if (given == null) throw park(name);
     if (given.size() != count) {
       throw new IllegalStateException(name + " has " + count + " children, but the test has given " + given.size());
     }

@@ -69,6 +69,20 @@ class TestJobTest {
   }
 
   @Test
+  void noStepRecordsItsFallbackForWaitsThatPark() {
+    var job = TestJob.of("abc");
+    fails(ParkedException.class, "waits for go", () -> job.step("outer", String.class, () -> {
+      try {
+        return job.waitFor("go", String.class);
+      } catch (ParkedException parked) {
+        return "fallback";
+      }
+    }));
+    assertEquals(Map.of(), job.steps());
+    assertEquals("ran", job.step("next", String.class, () -> "ran"));
+  }
+
+  @Test
   void itParksWithoutAnAnswerAndLetsChildrenFail() {
     var job = TestJob.of("abc");
     fails(ParkedException.class, "waits for parts", () -> report(job));
