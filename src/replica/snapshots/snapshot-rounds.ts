@@ -64,7 +64,7 @@ export class SnapshotRounds {
     if (ok) this.taken += 1
     if (needed === undefined) return
     // A snapshot that began before the round may lack acknowledged writes.
-    if (ok && index < needed && this.#replicas.has(shard)) {
+    if (index !== null && index < needed && this.#replicas.has(shard)) {
       this.#taker.want(shard)
       return
     }
