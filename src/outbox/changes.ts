@@ -4,8 +4,8 @@
 // rows of its job have left the table, and the later ones only when it has left too. So after a crash, a relay can
 // repeat only the last thing that was done to a job. Rows count as one job's if they have the same queue and id.
 //
-// A removal may still arrive after another relay has gone on. So the relay first looks the job up, then reads the row
-// again, and removes only the job that it has seen. While the row is in the table, no later row has added a job.
+// A change may still arrive after another relay has gone on. So the relay first looks the job up, then reads the row
+// again, and changes only the job that it has seen. While the row is in the table, no later row has added a job.
 
 import { crc32 } from 'node:zlib'
 import { getOrMake } from '../base/get-or-make.ts'
@@ -35,7 +35,7 @@ const CALLS_BYTES_MAX = 4 * READ_BYTES
 /** A queue whose shard is down must leave calls to other queues, and its repetitions must leave some to new rows. */
 const QUEUE_CALLS_MAX = 256
 const QUEUE_REPEATS_MAX = 32
-const REMOVAL_CALLS = 2
+const CHANGE_CALLS = 2
 const RETRY_MS: Ms = 1_000
 const RECHECK_MS: Ms = 100
 /** The question for earlier rows passes over the whole backlog, so a pause of so many times its length follows. */
@@ -60,7 +60,7 @@ type Change = {
   /** `behind`: an earlier row of its job may still be in the table. */
   state: 'behind' | 'free' | 'sending' | 'settled'
   dueAt: Ms
-  /** When the job of a removal was added, or 0 if there is none. Null: it has yet to be looked up. */
+  /** When its job was added, or 0 if there is none. Null: it has yet to be looked up. */
   addedAt: Ms | null
   /** `isSilent`: no node has refused it. */
   failure: { readonly since: Ms; readonly isSilent: boolean } | null
@@ -157,7 +157,7 @@ export class Changes {
     if (!isAwaited && clock.monotonic() < this.#lookAt) return this.#size < size
     this.#lookAt = clock.monotonic() + RECHECK_MS
     await this.#check(isAwaited)
-    for (let calls = REMOVAL_CALLS; calls > 0; calls -= 1) {
+    for (let calls = CHANGE_CALLS; calls > 0; calls -= 1) {
       const fresh = await this.#send()
       if (!isAwaited || fresh.length === 0) break
       const impatience = new AbortController()

@@ -56,7 +56,7 @@ export type JobName = {
   readonly name: string
   /** The `id` belongs to it. An entry or a schedule of another tenant is not found. Empty: there is none. */
   readonly tenant?: string | undefined
-  /** A removal by `id` spares a job that was added at another time. */
+  /** A removal or a signal by `id` spares a job that was added at another time. */
   readonly addedAt?: Ms | undefined
 }
 export type PageRequest = {
@@ -463,7 +463,8 @@ export class Lookups {
   #wordsOn(action: Action | 'GET' | 'SIGNAL', index: number, job: JobName): string[] {
     const key = this.#layout.keys[index] as string
     const words = ['XJOB', action, key, job.by, job.name, ...tenantWords(job), ...this.#ofGroup]
-    const isFenced = action === 'REMOVE' && job.by === 'id' && job.addedAt !== undefined
+    const isFenced =
+      (action === 'REMOVE' || action === 'SIGNAL') && job.by === 'id' && job.addedAt !== undefined
     if (!isFenced || this.#group !== WORKERS) return words
     const { level } = this.#commands.ports.directory.map()
     return level < TENANTS_LEVEL ? words : [...words, 'ADDED', String(job.addedAt)]

@@ -18,7 +18,7 @@ export type JobChange = {
 }
 
 /**
- * A removal takes two calls. The first only returns when its job was added, or 0, and the second must get that time.
+ * A change takes two calls. The first only returns when its job was added, or 0, and the second must get that time.
  *
  * @returns `unknown`: the removal has found no job
  * @throws SlotcastError
@@ -32,16 +32,17 @@ export async function sendChange(
   const job = { by: { $case: 'id', value: id }, tenant } as const
   // An older node would ignore the tenant, and remove another job.
   if (tenant !== undefined) await version.require('tenant', call, TENANTS_LEVEL)
+  if (signal !== null) await version.require('signal', call, JOURNAL_LEVEL)
+  if (addedAt === null) {
+    const found = await calls.repeating(JobServiceService.get, { queue, job }, call)
+    return found.job?.addTime ? msOf(found.job.addTime) : 0
+  }
+  const addTime = durationOf(addedAt)
   if (signal === null) {
-    if (addedAt === null) {
-      const found = await calls.repeating(JobServiceService.get, { queue, job }, call)
-      return found.job?.addTime ? msOf(found.job.addTime) : 0
-    }
-    const request = { queue, job, beforeArrival: false, addTime: durationOf(addedAt) }
+    const request = { queue, job, beforeArrival: false, addTime }
     const { removed } = await calls.changing(JobServiceService.remove, request, call)
     return removed ? 'accepted' : 'unknown'
   }
-  await version.require('signal', call, JOURNAL_LEVEL)
-  const request = { queue, job, name: signal.name, value: Buffer.from(signal.json) }
+  const request = { queue, job, name: signal.name, value: Buffer.from(signal.json), addTime }
   return (await calls.repeating(JobServiceService.signal, request, call)).outcome as SignalOutcome
 }

@@ -190,23 +190,24 @@ async function isRejected() {
   await worker.close()
 }
 
-/** A relay's own parts in this process. Its removals are held back until `thaw`, as on a frozen machine. */
-async function frozenRelay(table: string) {
+/** A relay's own parts in this process. Its changes are held back until `thaw`, as on a frozen machine. */
+async function frozenRelay(table: string, options = '{"remove":true}') {
   const own = await cluster.connect()
   const sender = new JobSender(async () => own, null)
   await sender.connect()
   const [frozen, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   const { calls } = addingParts.get(own)
-  const changing = calls.changing.bind(calls)
   let delivered: Promise<unknown> = Promise.resolve()
-  calls.changing = (method, request, options) => {
-    frozen.resolve()
-    delivered = thawed.promise.then(() =>
-      changing(method, request, { ...options, deadlineMs: 500 }),
-    )
-    return delivered
+  for (const kind of ['changing', 'repeating']) {
+    const send = calls[kind].bind(calls)
+    calls[kind] = (method, request, call) => {
+      if (!/Remove$|Signal$/.test(method.path)) return send(method, request, call)
+      frozen.resolve()
+      delivered = thawed.promise.then(() => send(method, request, { ...call, deadlineMs: 500 }))
+      return delivered
+    }
   }
-  const columns = { queue: table, id: 'x', json: 'null', at: null, options: '{"remove":true}' }
+  const columns = { queue: table, id: 'x', json: 'null', at: null, options }
   const row = { position: '1', insertedAt: '0', queueHash: '0', bytes: 1, columns }
   const changes = new Changes({
     sender,
@@ -237,6 +238,18 @@ async function staleRemoval(table: string, partitions?: number) {
   await drained(database, table)
   await thaw()
   assert.equal((await queue.get('x'))?.data, 'new')
+}
+
+async function staleSignal() {
+  const table = 'stale_signal'
+  await using site = await open(table)
+  const { queue } = site
+  await queue.add('old', { id: 'x' })
+  const thaw = await frozenRelay(table, '{"signal":"go"}')
+  await queue.remove('x')
+  await queue.add('new', { id: 'x' })
+  await thaw()
+  assert.equal(await queue.signal('x', 'go', 'for the new job'), 'accepted')
 }
 
 async function waitsForLostQueue() {
@@ -276,6 +289,7 @@ describe('rows that signal or remove a job', { concurrency: 3 }, () => {
   test('after a crash, a job that was removed and added again is not lost', removeThenAdd)
   test('the removal of a frozen relay spares the next job with that id', () =>
     staleRemoval('stale'))
+  test('so does its signal', staleSignal)
   test('it also spares that job in another partition', () => staleRemoval('stale_wide', 8))
   test('they wait for a partitioned queue that was lost, also in the next relay', waitsForLostQueue)
   test('a signal that is repeated after its job has ended holds nothing up', signalIsRepeated)

@@ -997,7 +997,9 @@ type JobServiceSignalRequest struct {
 	// The signal's name, of 1 to 256 bytes.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	// JSON of at most 1 MiB, or nothing.
-	Value         []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	Value []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	// The `add_time` that Get has shown for this `id`. It has the same effect as in Remove.
+	AddTime       *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=add_time,json=addTime,proto3,oneof" json:"add_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1056,6 +1058,13 @@ func (x *JobServiceSignalRequest) GetName() string {
 func (x *JobServiceSignalRequest) GetValue() []byte {
 	if x != nil {
 		return x.Value
+	}
+	return nil
+}
+
+func (x *JobServiceSignalRequest) GetAddTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AddTime
 	}
 	return nil
 }
@@ -2550,12 +2559,14 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x06_groupB\v\n" +
 	"\t_add_time\"4\n" +
 	"\x18JobServiceRemoveResponse\x12\x18\n" +
-	"\aremoved\x18\x01 \x01(\bR\aremoved\"\x85\x01\n" +
+	"\aremoved\x18\x01 \x01(\bR\aremoved\"\xce\x01\n" +
 	"\x17JobServiceSignalRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12*\n" +
 	"\x03job\x18\x02 \x01(\v2\x18.slotcast.v1.JobSelectorR\x03job\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x04 \x01(\fR\x05value\"4\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12:\n" +
+	"\badd_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\aaddTime\x88\x01\x01B\v\n" +
+	"\t_add_time\"4\n" +
 	"\x18JobServiceSignalResponse\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\tR\aoutcome\"\x9e\x01\n" +
 	"\x1aJobServiceConfigureRequest\x12\x14\n" +
@@ -2775,66 +2786,67 @@ var file_slotcast_v1_job_service_proto_depIdxs = []int32{
 	44, // 14: slotcast.v1.JobServiceRemoveRequest.job:type_name -> slotcast.v1.JobSelector
 	48, // 15: slotcast.v1.JobServiceRemoveRequest.add_time:type_name -> google.protobuf.Timestamp
 	44, // 16: slotcast.v1.JobServiceSignalRequest.job:type_name -> slotcast.v1.JobSelector
-	49, // 17: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
-	50, // 18: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
-	51, // 19: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
-	46, // 20: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
-	47, // 21: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
-	46, // 22: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
-	47, // 23: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
-	49, // 24: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
-	52, // 25: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
-	28, // 26: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
-	39, // 27: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
-	53, // 28: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
-	52, // 29: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
-	48, // 30: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
-	41, // 31: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
-	0,  // 32: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
-	0,  // 33: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
-	54, // 34: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
-	3,  // 35: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
-	5,  // 36: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
-	7,  // 37: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
-	10, // 38: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
-	12, // 39: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
-	14, // 40: slotcast.v1.JobService.Signal:input_type -> slotcast.v1.JobServiceSignalRequest
-	16, // 41: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
-	18, // 42: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
-	20, // 43: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
-	22, // 44: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
-	24, // 45: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
-	26, // 46: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
-	29, // 47: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
-	31, // 48: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
-	33, // 49: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
-	35, // 50: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
-	37, // 51: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
-	1,  // 52: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
-	1,  // 53: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
-	55, // 54: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
-	4,  // 55: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
-	6,  // 56: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
-	8,  // 57: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
-	11, // 58: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
-	13, // 59: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
-	15, // 60: slotcast.v1.JobService.Signal:output_type -> slotcast.v1.JobServiceSignalResponse
-	17, // 61: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
-	19, // 62: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
-	21, // 63: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
-	23, // 64: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
-	25, // 65: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
-	27, // 66: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
-	30, // 67: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
-	32, // 68: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
-	34, // 69: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
-	36, // 70: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
-	38, // 71: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
-	52, // [52:72] is the sub-list for method output_type
-	32, // [32:52] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	48, // 17: slotcast.v1.JobServiceSignalRequest.add_time:type_name -> google.protobuf.Timestamp
+	49, // 18: slotcast.v1.JobServiceConfigureRequest.settings:type_name -> slotcast.v1.QueueSettings
+	50, // 19: slotcast.v1.JobServiceConfigureTenantRequest.settings:type_name -> slotcast.v1.TenantSettings
+	51, // 20: slotcast.v1.JobServiceListTenantsResponse.tenants:type_name -> slotcast.v1.TenantStatus
+	46, // 21: slotcast.v1.JobServiceRetryMatchingRequest.state:type_name -> slotcast.v1.JobState
+	47, // 22: slotcast.v1.JobServiceRetryMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	46, // 23: slotcast.v1.JobServiceRemoveMatchingRequest.state:type_name -> slotcast.v1.JobState
+	47, // 24: slotcast.v1.JobServiceRemoveMatchingRequest.filter:type_name -> slotcast.v1.JobFilter
+	49, // 25: slotcast.v1.JobServiceDescribeResponse.settings:type_name -> slotcast.v1.QueueSettings
+	52, // 26: slotcast.v1.JobServiceDescribeResponse.counts:type_name -> slotcast.v1.JobCounts
+	28, // 27: slotcast.v1.JobServiceDescribeResponse.partitions:type_name -> slotcast.v1.QueuePartition
+	39, // 28: slotcast.v1.JobServiceDescribeResponse.dead_of_groups:type_name -> slotcast.v1.JobServiceDescribeResponse.DeadOfGroupsEntry
+	53, // 29: slotcast.v1.JobServiceDescribeResponse.ids:type_name -> slotcast.v1.JobIds
+	52, // 30: slotcast.v1.QueuePartition.counts:type_name -> slotcast.v1.JobCounts
+	48, // 31: slotcast.v1.JobServiceSeekRequest.time:type_name -> google.protobuf.Timestamp
+	41, // 32: slotcast.v1.JobServiceShortenRequest.remember:type_name -> google.protobuf.Duration
+	0,  // 33: slotcast.v1.JobService.Add:input_type -> slotcast.v1.JobServiceAddRequest
+	0,  // 34: slotcast.v1.JobService.AddBatch:input_type -> slotcast.v1.JobServiceAddRequest
+	54, // 35: slotcast.v1.JobService.Work:input_type -> slotcast.v1.JobServiceWorkRequest
+	3,  // 36: slotcast.v1.JobService.Get:input_type -> slotcast.v1.JobServiceGetRequest
+	5,  // 37: slotcast.v1.JobService.Wait:input_type -> slotcast.v1.JobServiceWaitRequest
+	7,  // 38: slotcast.v1.JobService.List:input_type -> slotcast.v1.JobServiceListRequest
+	10, // 39: slotcast.v1.JobService.Retry:input_type -> slotcast.v1.JobServiceRetryRequest
+	12, // 40: slotcast.v1.JobService.Remove:input_type -> slotcast.v1.JobServiceRemoveRequest
+	14, // 41: slotcast.v1.JobService.Signal:input_type -> slotcast.v1.JobServiceSignalRequest
+	16, // 42: slotcast.v1.JobService.Configure:input_type -> slotcast.v1.JobServiceConfigureRequest
+	18, // 43: slotcast.v1.JobService.ConfigureTenant:input_type -> slotcast.v1.JobServiceConfigureTenantRequest
+	20, // 44: slotcast.v1.JobService.ListTenants:input_type -> slotcast.v1.JobServiceListTenantsRequest
+	22, // 45: slotcast.v1.JobService.RetryMatching:input_type -> slotcast.v1.JobServiceRetryMatchingRequest
+	24, // 46: slotcast.v1.JobService.RemoveMatching:input_type -> slotcast.v1.JobServiceRemoveMatchingRequest
+	26, // 47: slotcast.v1.JobService.Describe:input_type -> slotcast.v1.JobServiceDescribeRequest
+	29, // 48: slotcast.v1.JobService.Locate:input_type -> slotcast.v1.JobServiceLocateRequest
+	31, // 49: slotcast.v1.JobService.Redrive:input_type -> slotcast.v1.JobServiceRedriveRequest
+	33, // 50: slotcast.v1.JobService.Seek:input_type -> slotcast.v1.JobServiceSeekRequest
+	35, // 51: slotcast.v1.JobService.Shorten:input_type -> slotcast.v1.JobServiceShortenRequest
+	37, // 52: slotcast.v1.JobService.Delete:input_type -> slotcast.v1.JobServiceDeleteRequest
+	1,  // 53: slotcast.v1.JobService.Add:output_type -> slotcast.v1.JobServiceAddResponse
+	1,  // 54: slotcast.v1.JobService.AddBatch:output_type -> slotcast.v1.JobServiceAddResponse
+	55, // 55: slotcast.v1.JobService.Work:output_type -> slotcast.v1.JobServiceWorkResponse
+	4,  // 56: slotcast.v1.JobService.Get:output_type -> slotcast.v1.JobServiceGetResponse
+	6,  // 57: slotcast.v1.JobService.Wait:output_type -> slotcast.v1.JobServiceWaitResponse
+	8,  // 58: slotcast.v1.JobService.List:output_type -> slotcast.v1.JobServiceListResponse
+	11, // 59: slotcast.v1.JobService.Retry:output_type -> slotcast.v1.JobServiceRetryResponse
+	13, // 60: slotcast.v1.JobService.Remove:output_type -> slotcast.v1.JobServiceRemoveResponse
+	15, // 61: slotcast.v1.JobService.Signal:output_type -> slotcast.v1.JobServiceSignalResponse
+	17, // 62: slotcast.v1.JobService.Configure:output_type -> slotcast.v1.JobServiceConfigureResponse
+	19, // 63: slotcast.v1.JobService.ConfigureTenant:output_type -> slotcast.v1.JobServiceConfigureTenantResponse
+	21, // 64: slotcast.v1.JobService.ListTenants:output_type -> slotcast.v1.JobServiceListTenantsResponse
+	23, // 65: slotcast.v1.JobService.RetryMatching:output_type -> slotcast.v1.JobServiceRetryMatchingResponse
+	25, // 66: slotcast.v1.JobService.RemoveMatching:output_type -> slotcast.v1.JobServiceRemoveMatchingResponse
+	27, // 67: slotcast.v1.JobService.Describe:output_type -> slotcast.v1.JobServiceDescribeResponse
+	30, // 68: slotcast.v1.JobService.Locate:output_type -> slotcast.v1.JobServiceLocateResponse
+	32, // 69: slotcast.v1.JobService.Redrive:output_type -> slotcast.v1.JobServiceRedriveResponse
+	34, // 70: slotcast.v1.JobService.Seek:output_type -> slotcast.v1.JobServiceSeekResponse
+	36, // 71: slotcast.v1.JobService.Shorten:output_type -> slotcast.v1.JobServiceShortenResponse
+	38, // 72: slotcast.v1.JobService.Delete:output_type -> slotcast.v1.JobServiceDeleteResponse
+	53, // [53:73] is the sub-list for method output_type
+	33, // [33:53] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_job_service_proto_init() }
@@ -2855,6 +2867,7 @@ func file_slotcast_v1_job_service_proto_init() {
 	}
 	file_slotcast_v1_job_service_proto_msgTypes[10].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[12].OneofWrappers = []any{}
+	file_slotcast_v1_job_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[16].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[18].OneofWrappers = []any{}
 	file_slotcast_v1_job_service_proto_msgTypes[29].OneofWrappers = []any{}

@@ -247,6 +247,8 @@ export interface JobServiceSignalRequest {
   name: string;
   /** JSON of at most 1 MiB, or nothing. */
   value: Buffer;
+  /** The `add_time` that Get has shown for this `id`. It has the same effect as in Remove. */
+  addTime?: Timestamp | undefined;
 }
 
 /** Response message for JobService.Signal. */
@@ -2030,7 +2032,7 @@ export const JobServiceRemoveResponse: MessageFns<JobServiceRemoveResponse> = {
 };
 
 function createBaseJobServiceSignalRequest(): JobServiceSignalRequest {
-  return { queue: "", job: undefined, name: "", value: Buffer.alloc(0) };
+  return { queue: "", job: undefined, name: "", value: Buffer.alloc(0), addTime: undefined };
 }
 
 export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
@@ -2046,6 +2048,9 @@ export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
     }
     if (message.value.length !== 0) {
       writer.uint32(34).bytes(message.value);
+    }
+    if (message.addTime !== undefined) {
+      Timestamp.encode(message.addTime, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -2095,6 +2100,14 @@ export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
             message.value = Buffer.from(reader.bytes());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.addTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2113,6 +2126,11 @@ export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
       job: isSet(object.job) ? JobSelector.fromJSON(object.job) : undefined,
       name: isSet(object.name) ? globalThis.String(object.name) : "",
       value: isSet(object.value) ? Buffer.from(bytesFromBase64(object.value)) : Buffer.alloc(0),
+      addTime: isSet(object.addTime)
+        ? fromJsonTimestamp(object.addTime)
+        : isSet(object.add_time)
+        ? fromJsonTimestamp(object.add_time)
+        : undefined,
     };
   },
 
@@ -2130,6 +2148,9 @@ export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
     if (message.value.length !== 0) {
       obj.value = base64FromBytes(message.value);
     }
+    if (message.addTime !== undefined) {
+      obj.addTime = fromTimestamp(message.addTime).toISOString();
+    }
     return obj;
   },
 
@@ -2142,6 +2163,9 @@ export const JobServiceSignalRequest: MessageFns<JobServiceSignalRequest> = {
     message.job = (object.job !== undefined && object.job !== null) ? JobSelector.fromPartial(object.job) : undefined;
     message.name = object.name ?? "";
     message.value = object.value ?? Buffer.alloc(0);
+    message.addTime = (object.addTime !== undefined && object.addTime !== null)
+      ? Timestamp.fromPartial(object.addTime)
+      : undefined;
     return message;
   },
 };

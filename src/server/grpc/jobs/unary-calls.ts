@@ -111,14 +111,12 @@ export function jobHandlers({ jobs }: Pick<BrokerPort, 'jobs'>): object {
     signal: unary(
       (
         caller,
-        { name: signal, value, ...request }: wire.JobServiceSignalRequest,
+        { name: signal, value, addTime, ...request }: wire.JobServiceSignalRequest,
         done: Done<SignalOutcome>,
       ) =>
-        onJob<SignalOutcome>((_, job) => jobs.signal(caller, { ...job, signal, value }, done))(
-          caller,
-          { ...request, group: '' },
-          done,
-        ),
+        onJob<SignalOutcome>((_, job) =>
+          jobs.signal(caller, { ...job, signal, value, addedAt: msOf(addTime) }, done),
+        )(caller, { ...request, group: '' }, done),
       outcome => ({ outcome }),
     ),
     ...queueHandlers({ jobs }),

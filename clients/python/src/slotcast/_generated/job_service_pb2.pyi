@@ -158,16 +158,18 @@ class JobServiceRemoveResponse(_message.Message):
     def __init__(self, removed: bool = ...) -> None: ...
 
 class JobServiceSignalRequest(_message.Message):
-    __slots__ = ("queue", "job", "name", "value")
+    __slots__ = ("queue", "job", "name", "value", "add_time")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
+    ADD_TIME_FIELD_NUMBER: _ClassVar[int]
     queue: str
     job: _job_pb2.JobSelector
     name: str
     value: bytes
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., name: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+    add_time: _timestamp_pb2.Timestamp
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., name: _Optional[str] = ..., value: _Optional[bytes] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JobServiceSignalResponse(_message.Message):
     __slots__ = ("outcome",)

@@ -95,7 +95,7 @@ type Named = OnQueue & { readonly job: JobSelector | { readonly schedule: string
 type Change = Named & {
   readonly only: { readonly listed: Listed; readonly filter: JobFilter } | null
   /** The time of the add of the job that the caller has seen, or 0 if it has seen none. */
-  readonly addedAt?: Ms
+  readonly addedAt?: Ms | undefined
 }
 
 function parseLocation(argv: Argv, i: number): JobLocation | null {
@@ -244,9 +244,13 @@ function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): 
   if (entry !== null) inspectRecord(state, key, scopedIdOf(entry))
 }
 
+function parseAdded(argv: Argv, i: number): Ms | ErrorReply {
+  return parseBetween(argv, i, 'ADDED', 0, Number.MAX_SAFE_INTEGER)
+}
+
 function parseChange(argv: Argv): Change | ErrorReply {
   if (hasFence(argv)) {
-    const addedAt = parseBetween(argv, argv.count - 1, 'ADDED', 0, Number.MAX_SAFE_INTEGER)
+    const addedAt = parseAdded(argv, argv.count - 1)
     const named = parseNamed(argv, { key: argv.latin1(2) })
     if (isError(addedAt)) return syntaxError
     return isError(named) ? named : { ...named, former: syntaxError, only: null, addedAt }
@@ -269,11 +273,11 @@ function isAllowed(queue: JobQueue, selector: JobSelector, { only }: Change): bo
   return job !== null && listedAs(job) === only.listed && fits(only.filter, job)
 }
 
-/** A removal that was on its way for long must spare a later job, and one that comes early must not miss its own. */
+/** A change that was on its way for long must spare a later job, and one that comes early must not miss its own. */
 function fenceFault(
   queue: JobQueue,
   selector: JobSelector,
-  { addedAt }: Change,
+  { addedAt }: Pick<Change, 'addedAt'>,
 ): ErrorReply | null {
   if (addedAt === undefined) return null
   const job = queue.find(selector)
@@ -303,20 +307,24 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
   })
 }
 
-type Signal = Named & { readonly name: string; readonly value: string }
+type Signal = Named & Pick<Change, 'addedAt'> & { readonly name: string; readonly value: string }
 
 /** The name and the value are the last two words. */
 function parseSignal(argv: Argv): Signal | ErrorReply {
   const i = argv.count - 2
-  const isNamed = i === NAMED_WORDS || (i === NAMED_WORDS + 2 && hasTenant(argv))
-  const tenant = i > NAMED_WORDS && isNamed ? parseTenant(argv, NAMED_WORDS + 1) : ''
+  const isFenced = i >= NAMED_WORDS + 2 && argv.is(i - 2, 'ADDED') && argv.is(3, 'ID')
+  const end = isFenced ? i - 2 : i
+  const isNamed = end === NAMED_WORDS || (end === NAMED_WORDS + 2 && hasTenant(argv))
+  const tenant = end > NAMED_WORDS && isNamed ? parseTenant(argv, NAMED_WORDS + 1) : ''
   if (!isNamed) return syntaxError
   if (isError(tenant)) return tenant
   const [job, name] = [parseJob(argv, tenant), parseCellName(argv, i)]
   if (isError(job)) return job
   if (isError(name)) return name
+  const addedAt = isFenced ? parseAdded(argv, i - 1) : undefined
+  if (typeof addedAt === 'object') return addedAt
   const key = argv.latin1(2)
-  return valueFault(argv.length(i + 1)) ?? { key, job, name, value: argv.latin1(i + 1) }
+  return valueFault(argv.length(i + 1)) ?? { key, job, name, value: argv.latin1(i + 1), addedAt }
 }
 
 function addresseeOf(state: Keyspace, named: Named): JobSelector | ErrorReply {
@@ -345,8 +353,9 @@ const signal = command<Signal>('xjob|signal', {
     }
     return state.shared.extents.orElse(hasJournal, true)
   },
-  forecast(state, _argv, _at, args) {
+  forecast(state, argv, at, args) {
     const { key, name } = args
+    if (args.addedAt !== undefined) forecast(state, argv, at, args)
     const found = locationFor(state, args)
     const stream = found && inspectStreamAt(state, key, found.location)
     if (!found || !stream) return
@@ -358,7 +367,9 @@ const signal = command<Signal>('xjob|signal', {
   apply(state, args, at) {
     const queue = at.level < JOURNAL_LEVEL ? notUpgraded : open(state, args, at)
     if (isError(queue)) return queue
-    const selector = addresseeOf(state, args)
+    const seen = args.addedAt === undefined ? null : currentOf(state, args, JOURNAL_LEVEL)
+    const fault = seen === null || isError(seen) ? seen : fenceFault(queue, seen, args)
+    const selector = fault ?? addresseeOf(state, args)
     const outcome = isError(selector) ? selector : signalJob(queue, queue.find(selector), args, at)
     return isError(outcome) ? outcome : text(outcome)
   },
@@ -466,7 +477,7 @@ const TABLE_HELP = [
   '    Leave the job alone unless it has this state and fits.',
   'REMOVE <key> ID <id> [TENANT <name>] ADDED <milliseconds>',
   '    Fail if the job was added at another time, or a restore may yet bring it.',
-  'SIGNAL <key> <ID id | ENTRY entry> [TENANT <name>] <signal> <value>',
+  'SIGNAL <key> <ID id | ENTRY entry> [TENANT <name>] [ADDED <milliseconds>] <signal> <value>',
   '    Give a job the value that it waits for, or will wait for.',
   'CELLS <key> <entry> <cursor>',
   '    List the steps, sleeps, signals and children of a job, newest first. The first and last cursor is 0.',
