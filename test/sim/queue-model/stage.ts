@@ -11,7 +11,14 @@ import { PLAIN_KNOBS, Scenario } from '../scenario.ts'
 import { Scheduler } from '../scheduler.ts'
 import { sizeTablesFor } from '../tables-of-ids.ts'
 import { Caller } from './caller.ts'
-import { DAY_MS, isInBacklog, QueueHistory, Timeline, type Violation } from './history.ts'
+import {
+  DAY_MS,
+  isInBacklog,
+  QueueHistory,
+  type Span,
+  Timeline,
+  type Violation,
+} from './history.ts'
 
 export const JUMPS_MS = [60_000, 7_200_000, DAY_MS + 60_000, 2.5 * DAY_MS]
 /** A leader may notice late that the clocks have made a sweep due. */
@@ -155,15 +162,32 @@ export class Stage {
     const name = prng.pick(['kill', 'kill', 'pause', 'cut'] as const)
     const key = prng.pick(keys)
     const node = prng.chance(0.7) ? scenario.leader(key) : caller.anyNode()
-    const span = { begin: timeline.now, end: Infinity }
-    timeline.faults.push(span)
+    const span = this.beginFault()
     act(prng.between(1, 5), 1)
     timeline.tell('', `fault: ${name} n${node}`)
     const heal = FAULTS[name](scenario, node)
     act(prng.between(8, 20), prng.pick([30, 100]), node)
     timeline.tell('', `n${node} is back`)
-    if (name !== 'kill') timeline.thaws.push({ begin: timeline.now, end: timeline.now + THAW_MS })
+    if (name !== 'kill') this.thaw()
     heal()
+    this.endFault(span, calmMs)
+  }
+
+  beginFault(): Span {
+    const span = { begin: this.timeline.now, end: Infinity }
+    this.timeline.faults.push(span)
+    return span
+  }
+
+  /** Notes that a pause or a partition ends now. */
+  thaw(): void {
+    const { now, thaws } = this.timeline
+    thaws.push({ begin: now, end: now + THAW_MS })
+  }
+
+  /** Waits until the healed cluster is calm. */
+  endFault(span: Span, calmMs = THAW_MS): void {
+    const { scenario, timeline, caller } = this
     scenario.until('all nodes are ready', () => scenario.cluster.machines.every(m => m.isReady))
     scenario.pass(THAW_MS)
     this.awaitAnswers()

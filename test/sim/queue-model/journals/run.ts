@@ -19,12 +19,14 @@ import { checkCells } from './cell-rules.ts'
 import { checkChildren } from './children-rules.ts'
 import { SETTLE_MS } from './fates.ts'
 import { type Act, actsOf, type Flow, type FlowHistory, itemOf } from './history.ts'
+import { awaitLetter, type Passage, strandLetter } from './letter-fault.ts'
 import { checkParking } from './parking-rules.ts'
 import { LONGEST_MS, QUEUES } from './plans.ts'
 import { FlowServices } from './services.ts'
 
 const RULES = [checkCells, checkChildren, checkParking]
 const ROUND_JOBS_MAX = 2
+const STRANDS_MAX = 3
 /** The drain gives up after so many rounds in which no handler has got further. */
 const IDLE_ROUNDS_MAX = 8
 const DRAIN_ROUNDS_MAX = 200
@@ -43,6 +45,8 @@ class JournalRun {
   readonly #services: FlowServices
   readonly #history: FlowHistory
   readonly #mover: SlotMover
+  /** How many more rounds may strand a letter. */
+  #strandsLeft: number
 
   constructor(stage: Stage) {
     const { scenario, timeline, prng } = stage
@@ -50,6 +54,8 @@ class JournalRun {
     this.#services = new FlowServices(stage, prng.fork('services'))
     this.#history = this.#services.history
     this.#mover = new SlotMover(scenario.cluster, timeline, prng.fork('mover'), this.#services.keys)
+    const { nodes, shards } = scenario.cluster.knobs
+    this.#strandsLeft = nodes > 1 && shards > 1 ? STRANDS_MAX : 0
   }
 
   play(): void {
@@ -77,24 +83,43 @@ class JournalRun {
     if (services.running.length === 0 || prng.chance(0.3)) services.startAny()
     for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1) services.add()
     const hasFault = scenario.cluster.nodes.length > 1 && prng.chance(0.5)
-    if (hasFault) {
+    const aims = this.#strandsLeft > 0 && prng.chance(hasFault ? 0.5 : 1)
+    const letter = aims ? this.#actUntilLetter() : undefined
+    if (letter !== undefined) {
+      this.#strandsLeft -= 1
+      strandLetter(stage, letter, act)
+    } else if (hasFault) {
       act(prng.between(0, 6), 3)
       stage.underFault(services.keys, act)
-    } else act(prng.between(10, 30), prng.pick([3, 20, 50]))
+    } else if (!aims) act(prng.between(10, 30), prng.pick([3, 20, 50]))
     if (services.theme === 'outages' && services.hasBroken) this.#outage()
-    else if (prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
+    else if (letter !== undefined || prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
     if (prng.chance(0.3)) stage.jump(prng.pick(JUMPS_MS))
   }
 
-  #act(steps: number, meanMs: number): void {
+  /** @param pass lets the time between two steps pass, and returns true to end the steps */
+  #act(steps: number, meanMs: number, pass?: (ms: number) => boolean): void {
     const { scenario, prng, timeline } = this.#stage
     const services = this.#services
     for (let i = 0; i < steps; i += 1) {
       if (services.theme === 'outages' && services.hasBroken && timeline.isCalm) return
       services.step()
       this.#mover.step()
-      scenario.pass(0.01 + prng.exponential(meanMs))
+      const ms = 0.01 + prng.exponential(meanMs)
+      if (pass === undefined) scenario.pass(ms)
+      else if (pass(ms)) return
     }
+  }
+
+  #actUntilLetter(): Passage | undefined {
+    const stage = this.#stage
+    const { keys } = this.#services
+    let letter: Passage | undefined
+    this.#act(stage.prng.between(10, 30), stage.prng.pick([20, 50]), ms => {
+      letter = awaitLetter(stage, keys, ms)
+      return letter !== undefined
+    })
+    return letter
   }
 
   /** Kills a second node, if possible one whose letters wait for the first. Only the log has them afterwards. */
