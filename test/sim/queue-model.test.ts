@@ -9,7 +9,7 @@ import { runJournals } from './queue-model/journals/run.ts'
 import { runServices } from './queue-model/services-run.ts'
 
 const SEEDS = IS_FULL ? 150 : 36
-const JOURNAL_SEEDS = IS_FULL ? 150 : 20
+const JOURNAL_SEEDS = IS_FULL ? 150 : 25
 
 /** Things that must have happened in the set, or it proves nothing of them. */
 const MUST_HAPPEN = [
@@ -56,6 +56,7 @@ const MUST_HAPPEN_TO_JOURNALS = [
   ...['done', 'dead', 'removed', 'lost', 'timeout', 'recalled'].map(how => `children ${how}`),
   ...['grandchildren recalled', 'retries of failed children', 'parked jobs seen', 'letters seen'],
   ...['outages while children were added', 'restores of all queues', 'restores of one queue'],
+  ...['letters stranded', 'adds of children held up'],
 ]
 
 async function trySeeds(

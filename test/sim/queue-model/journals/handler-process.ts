@@ -88,6 +88,11 @@ export class HandlerProcess {
     return this.#history.timeline.now
   }
 
+  awaitsChildrenAt(node: number): boolean {
+    const open = [...this.#open.values()]
+    return node === this.#node && open.some(({ request }) => request.kind === 'children')
+  }
+
   reconnect(): void {
     if (!this.isRunning) return
     this.#tell('opens a new call')

@@ -20,6 +20,14 @@ export type Style = {
   readonly delaysMs: readonly number[]
 }
 
+/** Such a job mostly has children soon, and only their letters wake it. */
+export const PLAIN_PARENT: Partial<Style> = {
+  kinds: ['step', 'children', 'children'],
+  poisoned: 0,
+  delayed: 0,
+  timed: 0,
+}
+
 export function drawStyle(prng: Prng): Style {
   return {
     kinds: prng.pick<Style['kinds']>([

@@ -14,19 +14,18 @@ import type { RunOptions, RunResult } from '../../run.ts'
 import { type Call, DAY_MS, FRAME_MS } from '../history.ts'
 import { SlotMover } from '../slot-mover.ts'
 import { Broken, JUMPS_MS, perform, type Stage, SWEEP_MS } from '../stage.ts'
+import { holdUpAdd, strandLetter } from './aimed-faults.ts'
 import { Backup } from './backup.ts'
 import { checkCells } from './cell-rules.ts'
 import { checkChildren } from './children-rules.ts'
 import { SETTLE_MS } from './fates.ts'
 import { type Act, actsOf, type Flow, type FlowHistory, itemOf } from './history.ts'
-import { awaitLetter, type Passage, strandLetter } from './letter-fault.ts'
 import { checkParking } from './parking-rules.ts'
-import { LONGEST_MS, QUEUES } from './plans.ts'
+import { LONGEST_MS, PLAIN_PARENT, QUEUES } from './plans.ts'
 import { FlowServices } from './services.ts'
 
 const RULES = [checkCells, checkChildren, checkParking]
 const ROUND_JOBS_MAX = 2
-const STRANDS_MAX = 3
 /** The drain gives up after so many rounds in which no handler has got further. */
 const IDLE_ROUNDS_MAX = 8
 const DRAIN_ROUNDS_MAX = 200
@@ -45,8 +44,6 @@ class JournalRun {
   readonly #services: FlowServices
   readonly #history: FlowHistory
   readonly #mover: SlotMover
-  /** How many more rounds may strand a letter. */
-  #strandsLeft: number
 
   constructor(stage: Stage) {
     const { scenario, timeline, prng } = stage
@@ -54,8 +51,6 @@ class JournalRun {
     this.#services = new FlowServices(stage, prng.fork('services'))
     this.#history = this.#services.history
     this.#mover = new SlotMover(scenario.cluster, timeline, prng.fork('mover'), this.#services.keys)
-    const { nodes, shards } = scenario.cluster.knobs
-    this.#strandsLeft = nodes > 1 && shards > 1 ? STRANDS_MAX : 0
   }
 
   play(): void {
@@ -80,20 +75,19 @@ class JournalRun {
       if (struck !== undefined && prng.chance(0.4)) this.#restartOther(struck)
       this.#act(steps, meanMs)
     }
-    if (services.running.length === 0 || prng.chance(0.3)) services.startAny()
-    for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1) services.add()
-    const hasFault = scenario.cluster.nodes.length > 1 && prng.chance(0.5)
-    const aims = this.#strandsLeft > 0 && prng.chance(hasFault ? 0.5 : 1)
-    const letter = aims ? this.#actUntilLetter() : undefined
-    if (letter !== undefined) {
-      this.#strandsLeft -= 1
-      strandLetter(stage, letter, act)
-    } else if (hasFault) {
+    const hasPeers = scenario.cluster.nodes.length > 1
+    const hasFault = hasPeers && prng.chance(0.5)
+    const aims = hasPeers && (!hasFault || prng.chance(0.5))
+    if (services.running.length === 0 || prng.chance(aims ? 0.6 : 0.3)) services.startAny()
+    for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1)
+      services.add(aims && left === 1 ? PLAIN_PARENT : {})
+    const hasHit = aims && this.#aim()
+    if (hasFault && !hasHit) {
       act(prng.between(0, 6), 3)
       stage.underFault(services.keys, act)
     } else if (!aims) act(prng.between(10, 30), prng.pick([3, 20, 50]))
     if (services.theme === 'outages' && services.hasBroken) this.#outage()
-    else if (letter !== undefined || prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
+    else if (hasHit || prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
     if (prng.chance(0.3)) stage.jump(prng.pick(JUMPS_MS))
   }
 
@@ -111,15 +105,27 @@ class JournalRun {
     }
   }
 
-  #actUntilLetter(): Passage | undefined {
-    const stage = this.#stage
-    const { keys } = this.#services
-    let letter: Passage | undefined
-    this.#act(stage.prng.between(10, 30), stage.prng.pick([20, 50]), ms => {
-      letter = awaitLetter(stage, keys, ms)
-      return letter !== undefined
+  /** @returns whether the moment for an aimed fault has come */
+  #aim(): boolean {
+    const [stage, services] = [this.#stage, this.#services]
+    const hasLetters = stage.scenario.cluster.knobs.shards > 1
+    return (hasLetters && stage.prng.chance(0.75) ? strandLetter : holdUpAdd)({
+      ...{ stage, services },
+      act: (steps, meanMs) => this.#act(steps, meanMs),
+      actUntil: find => this.#actUntil(find),
     })
-    return letter
+  }
+
+  #actUntil<T>(find: () => T | undefined): T | undefined {
+    const { scenario, prng } = this.#stage
+    const { scheduler } = scenario
+    this.#act(prng.between(10, 30), prng.pick([3, 20, 50, 50]), ms => {
+      const end = scheduler.now + ms * 1_000
+      const isFound = scheduler.runWhile(() => find() === undefined, end)
+      if (!isFound) scheduler.runUntil(end)
+      return isFound
+    })
+    return find()
   }
 
   /** Kills a second node, if possible one whose letters wait for the first. Only the log has them afterwards. */

@@ -144,9 +144,9 @@ export class FlowServices {
     this.start({ ...this.#drawWorker(), queues: QUEUES })
   }
 
-  add(): void {
+  add(style: Partial<Style> = {}): void {
     const { history } = this
-    const flow = drawFlow(history, this.#prng, this.#style)
+    const flow = drawFlow(history, this.#prng, { ...this.#style, ...style })
     const { name, queue, tenant, order, delayMs } = flow
     const id = this.#prng.chance(0.75) ? name : ''
     const job = { data: Buffer.from(JSON.stringify(name)), id, tenant, order }
