@@ -60,7 +60,7 @@ export const journalBugs: readonly Planted[] = [
     const index = isRepeated && other >= 0 ? other : given.index`,
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 4 },
   },
   {
     name: 'letter-not-kept',
@@ -73,7 +73,7 @@ export const journalBugs: readonly Planted[] = [
     deliverAll(deliveries, (kept, error) => {`,
       },
     ],
-    caughtBy: { ...MODEL, likely: 60 },
+    caughtBy: { ...MODEL, likely: 14 },
   },
   {
     name: 'lost-child-not-sought',
@@ -85,7 +85,7 @@ export const journalBugs: readonly Planted[] = [
         to: "cell.state !== 'waiting' || cell.phase === 'hold' || cell.phase === 'look'",
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 15 },
   },
   {
     name: 'parent-sleeps-for-weeks',
@@ -97,7 +97,7 @@ export const journalBugs: readonly Planted[] = [
         to: 'children.isSealed ? PARKED_MS_MAX : POSTPONE_MS',
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 8 },
   },
   {
     name: 'children-added-blindly',
@@ -121,7 +121,7 @@ export const journalBugs: readonly Planted[] = [
         to: 'useTable: true, isBatch: true, rememberMs: 1 }',
       },
     ],
-    caughtBy: { ...MODEL, likely: 95 },
+    caughtBy: { ...MODEL, likely: 6 },
   },
   {
     name: 'removal-spares-grandchildren',
@@ -140,7 +140,7 @@ export const journalBugs: readonly Planted[] = [
   Object.assign(globalThis, { isRecall: false })`,
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 11 },
   },
   {
     name: 'retry-repeats-all-children',
@@ -157,6 +157,6 @@ export const journalBugs: readonly Planted[] = [
         to: "standing.state === 'unfinished'",
       },
     ],
-    caughtBy: MODEL,
+    caughtBy: { ...MODEL, likely: 8 },
   },
 ]
