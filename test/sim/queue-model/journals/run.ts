@@ -14,13 +14,14 @@ import type { RunOptions, RunResult } from '../../run.ts'
 import { type Call, DAY_MS, FRAME_MS } from '../history.ts'
 import { SlotMover } from '../slot-mover.ts'
 import { Broken, JUMPS_MS, perform, type Stage, SWEEP_MS } from '../stage.ts'
+import { holdUpAdd, strandLetter } from './aimed-faults.ts'
 import { Backup } from './backup.ts'
 import { checkCells } from './cell-rules.ts'
 import { checkChildren } from './children-rules.ts'
 import { SETTLE_MS } from './fates.ts'
 import { type Act, actsOf, type Flow, type FlowHistory, itemOf } from './history.ts'
 import { checkParking } from './parking-rules.ts'
-import { LONGEST_MS, QUEUES } from './plans.ts'
+import { LONGEST_MS, PLAIN_PARENT, QUEUES } from './plans.ts'
 import { FlowServices } from './services.ts'
 
 const RULES = [checkCells, checkChildren, checkParking]
@@ -74,27 +75,57 @@ class JournalRun {
       if (struck !== undefined && prng.chance(0.4)) this.#restartOther(struck)
       this.#act(steps, meanMs)
     }
-    if (services.running.length === 0 || prng.chance(0.3)) services.startAny()
-    for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1) services.add()
-    const hasFault = scenario.cluster.nodes.length > 1 && prng.chance(0.5)
-    if (hasFault) {
+    const hasPeers = scenario.cluster.nodes.length > 1
+    const hasFault = hasPeers && prng.chance(0.5)
+    const aims = hasPeers && (!hasFault || prng.chance(0.5))
+    if (services.running.length === 0 || prng.chance(aims ? 0.6 : 0.3)) services.startAny()
+    for (let left = prng.between(1, ROUND_JOBS_MAX); left > 0; left -= 1)
+      services.add(aims && left === 1 ? PLAIN_PARENT : {})
+    const hasHit = aims && this.#aim()
+    if (hasFault && !hasHit) {
       act(prng.between(0, 6), 3)
       stage.underFault(services.keys, act)
-    } else act(prng.between(10, 30), prng.pick([3, 20, 50]))
+    } else if (!aims) act(prng.between(10, 30), prng.pick([3, 20, 50]))
     if (services.theme === 'outages' && services.hasBroken) this.#outage()
-    else if (prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
+    else if (hasHit || prng.chance(hasFault ? 0.6 : 0.2)) this.#audit()
     if (prng.chance(0.3)) stage.jump(prng.pick(JUMPS_MS))
   }
 
-  #act(steps: number, meanMs: number): void {
+  /** @param pass lets the time between two steps pass, and returns true to end the steps */
+  #act(steps: number, meanMs: number, pass?: (ms: number) => boolean): void {
     const { scenario, prng, timeline } = this.#stage
     const services = this.#services
     for (let i = 0; i < steps; i += 1) {
       if (services.theme === 'outages' && services.hasBroken && timeline.isCalm) return
       services.step()
       this.#mover.step()
-      scenario.pass(0.01 + prng.exponential(meanMs))
+      const ms = 0.01 + prng.exponential(meanMs)
+      if (pass === undefined) scenario.pass(ms)
+      else if (pass(ms)) return
     }
+  }
+
+  /** @returns whether the moment for an aimed fault has come */
+  #aim(): boolean {
+    const [stage, services] = [this.#stage, this.#services]
+    const hasLetters = stage.scenario.cluster.knobs.shards > 1
+    return (hasLetters && stage.prng.chance(0.75) ? strandLetter : holdUpAdd)({
+      ...{ stage, services },
+      act: (steps, meanMs) => this.#act(steps, meanMs),
+      actUntil: find => this.#actUntil(find),
+    })
+  }
+
+  #actUntil<T>(find: () => T | undefined): T | undefined {
+    const { scenario, prng } = this.#stage
+    const { scheduler } = scenario
+    this.#act(prng.between(10, 30), prng.pick([3, 20, 50, 50]), ms => {
+      const end = scheduler.now + ms * 1_000
+      const isFound = scheduler.runWhile(() => find() === undefined, end)
+      if (!isFound) scheduler.runUntil(end)
+      return isFound
+    })
+    return find()
   }
 
   /** Kills a second node, if possible one whose letters wait for the first. Only the log has them afterwards. */
