@@ -121,6 +121,9 @@ async function costs(
   for (const [i, ours] of others.entries()) {
     const what = `CPU of the nodes, ${i === 0 ? 'a step' : 'a child'} : a job with an id and a result`
     const row = { what, ours, peer, judged: ratios(ours, peer), bound: most(i === 0 ? 1 : 3) }
+    context.say(
+      `${what}: ${ours.map(us => us.toFixed(0)).join(' ')} : ${peer.map(us => us.toFixed(0)).join(' ')}`,
+    )
     context.row(makeRow({ phase: 'waiting', unit: 'us', ...row }))
   }
 }
@@ -147,11 +150,17 @@ async function wakes(context: Context, client: Client, size: Size): Promise<void
   )
 }
 
-async function usedMiB(cluster: LocalCluster): Promise<number> {
+async function usedMiB(context: Context, cluster: LocalCluster): Promise<number> {
   const node = new IdsLoad(cluster)
   await untilCalm(cluster.nodes.map(({ pid }) => pid))
   await node.ask('MEMORY', 'PURGE')
-  return Number(/used_memory:(\d+)/.exec(await node.ask('INFO', 'memory'))?.[1]) / MIB
+  const info = await node.ask('INFO', 'memory')
+  const mibOf = (name: string): number => Number(new RegExp(`${name}:(\\d+)`).exec(info)?.[1]) / MIB
+  const parts = ['entries', 'pending', 'cache', 'rest']
+  context.say(
+    parts.map(part => `${part} ${mibOf(`used_memory_${part}`).toFixed(1)} MiB`).join(', '),
+  )
+  return mibOf('used_memory')
 }
 
 /** Jobs with three steps of 1 KiB are parked, all nodes are killed, and each job gets its signal. */
@@ -170,7 +179,7 @@ async function parked(
     for (const name of PARKED_STEPS) await job.step(name, run)
     await job.waitFor('go')
   }
-  const emptyMiB = await usedMiB(cluster)
+  const emptyMiB = await usedMiB(context, cluster)
   await addAll(queue, count, n => `job-${n}`)
   const first = queue.work(handle, { concurrency: CONCURRENCY })
   await untilCounted(queue, 'delayed', count)
@@ -179,7 +188,7 @@ async function parked(
   report(
     context,
     `memory for ${count} parked jobs`,
-    (await usedMiB(cluster)) - emptyMiB,
+    (await usedMiB(context, cluster)) - emptyMiB,
     'MiB',
     most(200),
   )

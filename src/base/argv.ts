@@ -4,6 +4,8 @@
 // Copy what must outlive the call: `copy` owns its memory; `bytes` is a view that keeps the
 // whole buffer alive.
 
+import { isAscii } from './ascii.ts'
+
 declare global {
   interface Buffer {
     /** The decoder that Node uses for toString('latin1'), without its argument checks. */
@@ -76,14 +78,17 @@ export class Argv {
     let position = head.length
     this.reset(args.length)
     for (const word of args) {
-      const length = typeof word === 'string' ? Buffer.byteLength(word) : word.length
-      position += String(length).length + 3
+      const isPlain =
+        typeof word !== 'string' || (word.length < SHORT_HEADS.length && isAscii(word))
+      const length = isPlain ? word.length : Buffer.byteLength(word)
+      position += SHORT_HEADS[length]?.length ?? String(length).length + 3
       this.push(position, position + length)
       position += length + 2
     }
     const buffer = Buffer.allocUnsafe(position)
     let at = writeAscii(buffer, 0, head)
-    for (const [i, word] of args.entries()) {
+    for (let i = 0; i < args.length; i += 1) {
+      const word = args[i] as string | Uint8Array
       const length = this.length(i)
       at = writeAscii(buffer, at, SHORT_HEADS[length] ?? `$${length}\r\n`)
       if (typeof word !== 'string') buffer.set(word, at)

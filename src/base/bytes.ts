@@ -199,6 +199,11 @@ export class Writer {
     return this.#buffer.subarray(from, to)
   }
 
+  /** All bytes so far, as latin1 text. */
+  text(): string {
+    return this.#buffer.latin1Slice(0, this.length)
+  }
+
   /** Starts again in the same memory. Earlier views become invalid. */
   clear(): void {
     this.#length = 0

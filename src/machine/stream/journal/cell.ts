@@ -70,10 +70,12 @@ export function encodeCell(cell: Cell): string {
       (children?.isReopened ? FLAG.reopened : 0),
   )
   writer.latin1(cell.name)
-  for (const value of [cell.previous, cell.startedAt, cell.dueAt, cell.endedAt])
-    writer.varint(value)
+  writer.varint(cell.previous)
+  writer.varint(cell.startedAt)
+  writer.varint(cell.dueAt)
+  writer.varint(cell.endedAt)
   if (children !== null) writeChildren(children)
-  return writer.view(0, writer.length).latin1Slice()
+  return writer.text()
 }
 
 function writeChildren(children: Children): void {

@@ -9,13 +9,14 @@ import type { TableRecord } from '../jobs/table/table-record.ts'
 import { compareIds, earlierId, MAX_ID, type StreamId } from '../stream-id.ts'
 import { backlogIn } from '../tenants/backlogs.ts'
 import { Journal, journalsOf } from './journal.ts'
-import type { Place } from './journals.ts'
+import type { Journals, Place } from './journals.ts'
 
 /** It serves one step of the sweep. */
 export class CellNeeds {
   readonly #state: Keyspace
   readonly #queue: string
   readonly #now: Ms
+  #journals: Journals | null = null
   #backlogsFrom: StreamId | null = null
 
   constructor(state: Keyspace, queue: string, now: Ms) {
@@ -39,7 +40,8 @@ export class CellNeeds {
       const value = state.inspect(queue)
       return value?.type === 'stream' && value.queue?.letters?.has(entryId) === true
     }
-    const journals = journalsOf(state, queue)
+    this.#journals ??= journalsOf(state, queue)
+    const journals = this.#journals
     const row = journals?.named(entryId, nonce)
     if (!journals || !row) return false
     if (this.#hasJob(journals.whereIs(row))) return true

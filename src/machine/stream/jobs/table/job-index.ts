@@ -116,13 +116,16 @@ export class JobIndex {
 
   /** A restore puts generations in front of newer records, so being current is not enough. */
   isNewest(runs: Runs, record: TableRecord): boolean {
-    const { id, isRequest, place } = record
-    if (!this.isCurrent(record)) return false
+    return this.isCurrent(record) && !this.isHidden(runs, record)
+  }
+
+  /** Whether a later generation has a record with the id of this current one. */
+  isHidden(runs: Runs, { id, isRequest, place }: TableRecord): boolean {
     const mayBeHidden = this.generations.some(
       generation =>
         generation.ms > (place as StreamId).ms && generation.candidatesOf(id).length > 0,
     )
-    return !mayBeHidden || this.find(runs, id, isRequest)?.place?.ms === place?.ms
+    return mayBeHidden && this.find(runs, id, isRequest)?.place?.ms !== place?.ms
   }
 
   /** Applies the shortenings to a record that was just read. */

@@ -99,7 +99,7 @@ export function sweep(table: JobTable, queue: string, now: Ms): void {
   for (const record of records) {
     const { place } = record
     const isCurrent = index.isCurrent(record)
-    const isNewest = isCurrent && index.isNewest(stream.runs, record)
+    const isNewest = isCurrent && !index.isHidden(stream.runs, record)
     const need = isNewest ? needOf(index, index.shortened(record), isLive, now) : null
     if (need !== null && !(mayCopy && (isForced || need.copiedAt <= now))) {
       index.looksAt = Math.min(Math.max(need.looksAt, now + LOOK_MS), now + UNSEEN_MS_MAX)

@@ -192,7 +192,7 @@ function firstReplies<T>(jobs: readonly T[], serve: (job: T) => Reply): [Reply, 
   for (const job of jobs) {
     const reply = serve(job)
     replies.push(reply)
-    bytes += bytesOfCell(reply)
+    if (reply !== STORED) bytes += bytesOfCell(reply)
     if (bytes >= REPLY_BYTES) break
   }
   return [array(replies), bytes]
