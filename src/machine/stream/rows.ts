@@ -471,10 +471,17 @@ export class Rows {
   /** Divides the chunk under the cursor in two. The cursor stays on its row. */
   #halve(chunk: Chunk): void {
     const middle = (chunk.from + chunk.to) >>> 1
-    const lower = this.#part(chunk, chunk.from, middle, CHUNK_ROWS_MAX)
-    const upper = this.#part(chunk, middle, chunk.to, CHUNK_ROWS_MAX)
+    const isLower = this.#rank <= middle - chunk.from
+    // The other half gets no spare room, since rows that come in order never return to it.
+    const lower = this.#part(
+      chunk,
+      chunk.from,
+      middle,
+      isLower ? CHUNK_ROWS_MAX : middle - chunk.from,
+    )
+    const upper = this.#part(chunk, middle, chunk.to, isLower ? chunk.to - middle : CHUNK_ROWS_MAX)
     this.#chunks.splice(this.#at, 1, lower, upper)
-    if (this.#rank <= lower.to) return
+    if (isLower) return
     this.#at += 1
     this.#rank -= lower.to
   }

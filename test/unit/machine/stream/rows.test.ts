@@ -196,3 +196,11 @@ test('pairs of words hold 64 bits exactly', () => {
     assert.equal(rows.wide(4), value)
   }
 })
+
+test('rows that come in order before a later one leave no chunk half empty', () => {
+  const rows = new Rows(ID_WORDS)
+  rows.place({ ms: 2, seq: 0 })
+  for (let seq = 0; seq < 10_000; seq += 1) rows.place({ ms: 1, seq })
+  const room = rows.cut().chunks.reduce((sum, { words }) => sum + words.length / ID_WORDS, 0)
+  assert.ok(room < 10_300, `there is room for ${room} rows`)
+})
