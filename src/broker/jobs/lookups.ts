@@ -134,11 +134,16 @@ export class Lookups {
         [...this.#wordsOn('SIGNAL', index, own), name, value],
         onSuccess(end, reply => end(textIn(reply) as SignalOutcome)),
       )
+    const isPlaced = this.#layout.partitions <= 1 || job.tenant
+    // The likely partition may know an earlier job with the `id`, and would then refuse this time of the add for ever.
+    const isSought = !isPlaced && job.by === 'id' && job.addedAt !== undefined
     const sendToFound = (): void =>
       this.#find(
         job,
         onSuccess(done, found => {
-          if (found === null) done(noSuchJob)
+          // Only a shard knows whether a restore may yet bring the job.
+          if (found === null && isSought) send(this.#layout.indexOf(job.name), job, done)
+          else if (found === null) done(noSuchJob)
           else if (job.by === 'id' && found.job.id === job.name) send(found.index, job, done)
           else
             this.#atEntry({ by: 'entry', name: found.job.entry }, done, (i, own) =>
@@ -146,9 +151,8 @@ export class Lookups {
             )
         }),
       )
-    const isPlaced = this.#layout.partitions <= 1 || job.tenant
     if (job.by === 'entry' && !job.tenant) this.#atEntry(job, done, (i, own) => send(i, own, done))
-    else if (job.by !== 'id') sendToFound()
+    else if (job.by !== 'id' || isSought) sendToFound()
     // A user may have the right to signal jobs, but not to look them up, so the likely stream is tried first.
     else
       send(this.#layout.indexOf(job.tenant || job.name), job, outcome => {

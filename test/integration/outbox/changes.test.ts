@@ -252,6 +252,24 @@ async function staleSignal() {
   assert.equal(await queue.signal('x', 'go', 'for the new job'), 'accepted')
 }
 
+async function passesNamesake() {
+  const table = 'namesake'
+  await using site = await open(table, { partitions: 8 })
+  const { db, queue } = site
+  const brief = client.queue(table, { partitions: 8, rememberIdsMs: 1 })
+  await brief.add('old', { id: 'x', delayMs: 3_600_000 })
+  await sleep(20)
+  await queue.add('new', { id: 'x', order: 'b' })
+  assert.equal((await queue.get('x'))?.data, 'new')
+  await queue.signalInTransaction(db, 'x', 'go', 7, { table })
+  using _ = await site.start()
+  await until(async () => (await errorsIn(table)).length === 0, 'the row has gone', 20_000)
+  const worker = queue.work(job => job.waitFor('go'))
+  await until(async () => (await queue.get('x'))?.state === 'done', 'it is done', WAIT_MS).finally(
+    () => worker.close(),
+  )
+}
+
 async function waitsForLostQueue() {
   const table = 'lost'
   await using site = await open(table, { partitions: 2 })
@@ -291,6 +309,7 @@ describe('rows that signal or remove a job', { concurrency: 3 }, () => {
     staleRemoval('stale'))
   test('so does its signal', staleSignal)
   test('it also spares that job in another partition', () => staleRemoval('stale_wide', 8))
+  test('a signal passes an earlier job with its id in another partition', passesNamesake)
   test('they wait for a partitioned queue that was lost, also in the next relay', waitsForLostQueue)
   test('a signal that is repeated after its job has ended holds nothing up', signalIsRepeated)
   test('a signal that its job does not get stays in the table, and can be sent again', isRejected)
