@@ -163,13 +163,11 @@ export class Journal {
     return record && decodeCell(hash, record)
   }
 
-  /** Its cells, newest first. The list ends at one that is lost. */
+  /** Its cells, newest first. The list ends at one that is lost, or where forged cells form a circle. */
   *cells(from = this.row.newest): Generator<Cell> {
-    for (
-      let [hash, left] = [from, Math.max(CELLS_MAX, this.row.recordCount)];
-      hash !== 0 && left > 0;
-      left -= 1
-    ) {
+    const seen = new Set<number>()
+    for (let hash = from; hash !== 0 && !seen.has(hash); ) {
+      seen.add(hash)
       const cell = this.cellAt(hash, true)
       if (cell === null) return
       yield cell

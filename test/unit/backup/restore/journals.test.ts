@@ -13,6 +13,7 @@ import { readGlob } from '../../../../src/machine/glob.ts'
 import { ALL_SLOTS } from '../../../../src/machine/slot-states.ts'
 import { TRAIL_STEPS_MAX } from '../../../../src/machine/stream/jobs/trail.ts'
 import { CELLS_MAX } from '../../../../src/machine/stream/journal/format.ts'
+import { Journal, journalsOf } from '../../../../src/machine/stream/journal/journal.ts'
 import { routeOf } from '../../../../src/machine/stream/journal/unsent-letters.ts'
 import { Prng } from '../../../sim/prng.ts'
 import { mapOf } from '../../../support/delivery/answers.ts'
@@ -527,4 +528,17 @@ test('the removal of a relay waits while a restore may still bring its job', () 
   q.restore(backup, 'join', () => assert.match(remove(0), /TRYAGAIN/))
   assert.match(remove(0), /TRYAGAIN/)
   assert.deepEqual([remove(START), remove(START), remove(0)], ['1', '0', '0'])
+})
+
+test('a forged journal whose cells form a circle is read only once, whatever its row counts', () => {
+  const q = new Queue()
+  q.add('a')
+  q.signal('a', 'go')
+  const state = q.machine.keyspace
+  const journals = journalsOf(state, 'q')
+  const [row] = journals.all()
+  const journal = new Journal(state, 'q', journals, { ...row, recordCount: 2 ** 32 - 1 })
+  const cell = journal.find('go')
+  journal.put({ ...cell, previous: cell.hash }, { now: q.now })
+  assert.equal([...journal.cells().take(2 * CELLS_MAX)].length, 1)
 })
