@@ -143,7 +143,8 @@ function copyCell({ at }: DeliveryStep, source: Journal, cell: Cell, target: Jou
     const outcome = mark === MARK.open ? null : source.outcomeOf(cell, index, true)
     if (outcome !== null) target.putOutcome(copy, index, outcome, at)
   }
-  if (children !== null && endedAt === 0) target.row.openCount += 1
+  if (children !== null && endedAt === 0)
+    target.row.openCount = Math.min(target.row.openCount + 1, CELLS_MAX + 1)
   target.put(copy, at)
 }
 
