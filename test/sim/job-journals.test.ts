@@ -222,6 +222,30 @@ test('an attempt that has lost its lease records nothing, and its late success d
   assert.deepEqual(site.resultOf('a'), ['new', 1])
 })
 
+test('a worker that wakes without its lease is not told to run a step that its successor has stored', () => {
+  const site = new HandlerSite('frozen')
+  const settings = { leaseMs: 500, backoffMs: [1, 1] }
+  const stale = site.worker({ takesCells: true, settings })
+  const answers = []
+  stale.onFrame = ({ cells }) => answers.push(...cells)
+  site.start('a')
+  const { token } = site.nth(stale, 1)
+  const ask = name => {
+    const call = answers.length + 1
+    stale.send({ cells: [{ token, call, name, kind: 'step' }] })
+    site.until('the answer', () => answers.length === call)
+    return answers.at(-1).kind
+  }
+  assert.equal(ask('one'), 'empty')
+  stale.answersPings = false
+  const handler = function* () {
+    return [yield step('two', () => 'new'), yield waitFor('go')]
+  }
+  site.work('q', handler, { settings })
+  site.reaches('a', 'parked')
+  assert.equal(ask('two'), 'error')
+})
+
 test('a job with a journal waits for a worker that takes cells, also within a batch', () => {
   const site = new HandlerSite('old workers')
   const jobs = Array.from({ length: 20 }, (_, i) => ({ id: `j${i}` }))

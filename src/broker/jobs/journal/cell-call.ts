@@ -70,6 +70,7 @@ export class CellCall implements CellCommand {
   #next: ((items: readonly Reply[]) => void) | null = null
   /** The cells that were known when the command was sent. A read counts them all. */
   #knownCount = 0
+  #sentAt: Ms = 0
 
   /** @param open counts the size of the requests that have no whole answer yet */
   constructor(
@@ -101,6 +102,7 @@ export class CellCall implements CellCommand {
 
   #send(): void {
     this.#knownCount = (this.attempt.cells as CellUses).existingCount
+    this.#sentAt = this.host.commands.ports.clock.monotonic()
     this.#sender.add(this)
   }
 
@@ -122,6 +124,7 @@ export class CellCall implements CellCommand {
   #noteCell(items: readonly Reply[]): void {
     const uses = this.attempt.cells as CellUses
     const use = uses.byName.get(this.name) as CellUse
+    uses.confirmedAt = Math.max(uses.confirmedAt, this.#sentAt)
     if (textIn(items[0]) === 'empty') uses.isCaughtUp ||= numberIn(items[2]) === this.#knownCount
     else if (!use.exists) {
       use.exists = true

@@ -2,7 +2,7 @@
 //
 // A request first reads its cell, so a handler that runs again writes nothing for what it has finished. A cell that is
 // not complete is opened, which also does what time has made due. If it still is not complete, the job must park.
-// Once an attempt has come to all cells of its journal, its further steps need no read.
+// Once an attempt has come to all cells of its journal, further steps that follow at once need no read.
 
 import { JOURNAL_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -14,10 +14,14 @@ import { CELLS_MAX, NAME_BYTES_MAX } from '../../../machine/stream/journal/forma
 import { bytesIn, textIn } from '../replies.ts'
 import { levelFault } from '../settings.ts'
 import type { Attempt } from '../work/attempt.ts'
-import type { LinkHost } from '../work/link.ts'
+import type { LinkHost, QueueLink } from '../work/link.ts'
 import { attemptOver, CellCall, type CellHost } from './cell-call.ts'
 import { type Answer, type CellRequest, EMPTY, PARK, passing, permanent } from './cell-messages.ts'
 import { ChildrenCall, childrenFault, timeWord } from './children-call.ts'
+
+/** A lease counts as intact for this share of its length after the shard has confirmed it, but at most so long. */
+const FRESH_SHARE = 1 / 8
+const FRESH_MS_MAX: Ms = 250
 
 const usedTwice = fail(
   'ERR an attempt has used this name twice. Each step, sleep, signal and set of children needs its own name',
@@ -45,17 +49,27 @@ export class CellCalls {
       return
     }
     const { attempt } = held
-    attempt.cells ??= { byName: new Map(), existingCount: 0, isCaughtUp: false }
-    const { byName, isCaughtUp } = attempt.cells
+    attempt.cells ??= { byName: new Map(), existingCount: 0, isCaughtUp: false, confirmedAt: 0 }
+    const { byName, isCaughtUp, confirmedAt } = attempt.cells
     const earlier = byName.get(name)
     const isResult = request.kind === 'result'
     // A repetition shares the answer of the open request, but the answer to a step is none to its result.
     if (earlier?.isOpen === true && (earlier.isResult || !isResult)) return
-    const isNewStep = isCaughtUp && earlier === undefined && request.kind === 'step'
+    const isNewStep =
+      isCaughtUp &&
+      earlier === undefined &&
+      request.kind === 'step' &&
+      this.#isFresh(confirmedAt, held.stream.link)
     const use = { call, isResult, isOpen: !isNewStep, exists: earlier?.exists === true }
     byName.set(name, use)
     if (isNewStep) host.answer({ token, call, answer: EMPTY })
     else serve(request, new CellCall(this, host, request, held, use))
+  }
+
+  /** After a longer pause the lease may have ended unnoticed, and another attempt may have stored the step. */
+  #isFresh(confirmedAt: Ms, { leaseMs }: QueueLink): boolean {
+    const age = this.#host.commands.ports.clock.monotonic() - confirmedAt
+    return age < Math.min(FRESH_MS_MAX, leaseMs * FRESH_SHARE)
   }
 
   #refusalOf({ cells }: Attempt, request: CellRequest): Answer | null {

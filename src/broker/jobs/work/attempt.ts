@@ -75,6 +75,8 @@ export type CellUses = {
   existingCount: number
   /** The attempt has used all cells that earlier ones have made, so any further step is new. */
   isCaughtUp: boolean
+  /** When the newest command was sent that has found the lease intact, in monotonic time. */
+  confirmedAt: Ms
 }
 
 export class Attempt {
