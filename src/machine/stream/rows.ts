@@ -351,6 +351,7 @@ export class Rows {
       compareToKey(last.words, (last.to - 1) * this.width, this.timed) >= 0
     ) {
       if (this.#seekKey()) return false
+      if (this.#rank === 0 && this.#at > 0) this.#preferEarlier()
     } else {
       this.#at = Math.max(0, this.#chunks.length - 1)
       this.#rank = last === undefined ? 0 : last.to - last.from
@@ -457,6 +458,14 @@ export class Rows {
       }
     }
     return this.#copy(chunk, Math.min(CHUNK_ROWS_MAX, Math.max(count + wanted, count * 2)))
+  }
+
+  /** A row between two chunks joins the earlier one if that has room, so that rows in order fill it. */
+  #preferEarlier(): void {
+    const { from, to } = this.#chunks[this.#at - 1] as Chunk
+    if (to - from >= CHUNK_ROWS_MAX) return
+    this.#at -= 1
+    this.#rank = to - from
   }
 
   /** Adds an empty chunk at the end. */

@@ -204,3 +204,17 @@ test('rows that come in order before a later one leave no chunk half empty', () 
   const room = rows.cut().chunks.reduce((sum, { words }) => sum + words.length / ID_WORDS, 0)
   assert.ok(room < 10_300, `there is room for ${room} rows`)
 })
+
+test('nor do rows that take the place of later ones, as when leased entries are parked', () => {
+  const rows = new Rows(ID_WORDS)
+  for (let first = 0; first < 10_000; first += 1_000) {
+    for (let seq = first; seq < first + 1_000; seq += 1) rows.place({ ms: 2, seq })
+    for (let seq = first; seq < first + 1_000; seq += 1) {
+      rows.place({ ms: 1, seq })
+      rows.seek({ ms: 2, seq })
+      rows.remove()
+    }
+  }
+  const room = rows.cut().chunks.reduce((sum, { words }) => sum + words.length / ID_WORDS, 0)
+  assert.ok(room < 10_300, `there is room for ${room} rows`)
+})
