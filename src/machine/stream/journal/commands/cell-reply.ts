@@ -4,7 +4,7 @@
 //   state, nothing, queue, token, digest, marks, phase, tenant, link      for children
 //
 // The state `empty` says that there is no cell. For children the job's `order` then takes the place of the value, and
-// the number of the job's cells follows. The state `stored` stands alone, and says that a step has the result just sent.
+// the number of the job's cells follows. The state `stored` stands alone: the step has the result that was sent.
 
 import { entryIn, partitionOfKey } from '../../../../base/partitions.ts'
 import { array, integer, type Reply, text } from '../../../replies/reply.ts'
