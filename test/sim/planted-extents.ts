@@ -183,8 +183,8 @@ export const extentBugs: readonly Planted[] = [
   }),
   bug('eviction-ignores-pins', 'a piece that a command waits for is evicted', CRASHES, {
     file: `${EXTENTS}/extent-cache.ts`,
-    from: 'else this.#idle.add(piece)\n    const { extent',
-    to: 'this.#idle.add(piece)\n    const { extent',
+    from: 'else this.#rest(piece)\n    const { extent',
+    to: 'this.#rest(piece)\n    const { extent',
   }),
   bug(
     'snapshot-keeps-waiting-entries',
