@@ -1,5 +1,5 @@
 // Signals or removes a job for the relay of the outbox. Unlike a queue's methods, it passes JSON on unchanged, and
-// repeats a removal at another node, since that names its job by the time of the add too.
+// repeats a removal at another node. That is safe, because the removal also says when its job was added.
 
 import { JOURNAL_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'

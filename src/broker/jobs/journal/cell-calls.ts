@@ -90,7 +90,7 @@ export class CellCalls {
   }
 }
 
-/** A character has at most three bytes, so a short name needs no count. */
+/** A UTF-16 unit takes at most three bytes in UTF-8, so the bytes of a short name need no counting. */
 function isName(name: string): boolean {
   return (
     name !== '' && (3 * name.length <= NAME_BYTES_MAX || Buffer.byteLength(name) <= NAME_BYTES_MAX)

@@ -40,7 +40,7 @@ export class Piece {
   pins = 0
   /** It was loaded ahead of a reader that goes through the stream, and that reader has not come to it yet. */
   isAhead = false
-  /** How many pieces had been put at the end of the idle ones when this one last was. */
+  /** The cache's count of moves when this piece last became the newest idle one. */
   movedAt = 0
 
   constructor(extent: Extent, number: number, index: ExtentIndex | null, spanBytes: number) {
@@ -142,6 +142,7 @@ export class ExtentCache {
     if (!isRecent && this.#idle.delete(piece)) this.#rest(piece)
   }
 
+  /** Makes `piece` the newest idle one, which is evicted last. */
   #rest(piece: Piece): void {
     this.#idle.add(piece)
     this.#moves += 1
