@@ -3,12 +3,14 @@
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { buildSync } from 'esbuild'
+import { buildSync, transformSync } from 'esbuild'
 import { compile } from '../bin/compile.mjs'
 
 const root = resolve(import.meta.dirname, '..')
 const lib = join(root, 'lib')
-const CLIENT_FOLDERS = ['base', 'client', 'gen', 'grpc']
+const CLIENT_ENTRIES = ['client/index', 'client/tracing']
+/** The path of a module that a declaration imports from its own package, without the extension. */
+const NEIGHBOUR = /['"](\.{1,2}\/[^'"]*)\.js['"]/g
 /** Name of an imported package, without a path in it. */
 const IMPORTED = /(?:from|import) ['"]((?:@[^/'"]+\/)?[^/.'"@][^/'"]*)/g
 /** The examples in comments import packages too. */
@@ -62,14 +64,23 @@ function writeLicences(inputs) {
   writeFileSync(join(lib, 'THIRD-PARTY-LICENSES.txt'), `${notices.join('\n\n')}\n`)
 }
 
+/** Copies only the declarations that the client's entry points lead to. */
+function copyDeclarations(folder) {
+  const modules = new Set(CLIENT_ENTRIES)
+  for (const name of modules) {
+    const path = `${name}.d.ts`
+    cpSync(join(lib, path), join(folder, path))
+    const code = readFileSync(join(lib, path), 'utf8').replace(COMMENT_LINE, '')
+    for (const [, neighbour] of code.matchAll(NEIGHBOUR)) modules.add(join(name, '..', neighbour))
+  }
+}
+
 /** The code is joined into a few files, because hundreds of small ones take twice the space on a disk. */
 function copyClient(folder) {
-  const filter = path => !path.endsWith('.js')
-  for (const name of CLIENT_FOLDERS)
-    cpSync(join(lib, name), join(folder, name), { recursive: true, filter })
+  copyDeclarations(folder)
   buildSync({
     absWorkingDir: lib,
-    entryPoints: ['client/index.js', 'client/tracing.js'],
+    entryPoints: CLIENT_ENTRIES.map(name => `${name}.js`),
     outdir: join(folder, 'client'),
     ...{ bundle: true, splitting: true, packages: 'external', format: 'esm', platform: 'node' },
   })
@@ -82,6 +93,14 @@ function addCommonJs(folder) {
   const entryPoints = filesUnder(folder).filter(path => path.endsWith('.js'))
   buildSync({ entryPoints, outdir, outbase: folder, format: 'cjs', platform: 'node' })
   writeJson(join(outdir, 'package.json'), { type: 'commonjs' })
+}
+
+/** White space is a third of the code. Names stay as they are, so that stack traces can be read. */
+function removeWhiteSpace(folder) {
+  for (const path of filesUnder(folder).filter(path => path.endsWith('.js'))) {
+    const options = { minifyWhitespace: true, lineLimit: 120 }
+    writeFileSync(path, transformSync(readFileSync(path), options).code)
+  }
 }
 
 /** `require` gets the ES module wherever it can load one, so that a program has each class only once. */
@@ -107,6 +126,7 @@ function makeClientPackage(folder) {
   const entry = exportOf('index')
   const tracing = exportOf('tracing')
   addCommonJs(folder)
+  removeWhiteSpace(folder)
   writeJson(join(folder, 'package.json'), {
     name: 'slotcast-client',
     description: 'The client of Slotcast, a distributed message broker.',
