@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.annotation.Bean;
@@ -137,7 +138,9 @@ public class Observed {
     same(parked.getSpanId(), send.getParentSpanId());
     same(send.getSpanId(), named("process observed", 0).getParentSpanId());
     same(parked.getTraceId(), named("process observed-parent", 1).getTraceId());
-    for (SpanData each : SPANS.getFinishedSpanItems()) same(StatusCode.UNSET, each.getStatus().getStatusCode());
+    // The Micrometer of Spring Boot 3 ends a span that has no error as OK, and that of Spring Boot 4 leaves it unset.
+    StatusCode noError = SpringBootVersion.getVersion().startsWith("3.") ? StatusCode.OK : StatusCode.UNSET;
+    for (SpanData each : SPANS.getFinishedSpanItems()) same(noError, each.getStatus().getStatusCode());
   }
 
   private static SpanData named(String name, int index) {
