@@ -6,7 +6,7 @@ import type { History } from '../../src/api/schemas/overview.ts'
 import { run, SLOTCAST } from '../integration/ctl-process.ts'
 import { fullTest } from '../support/full.ts'
 import { until } from '../support/until.ts'
-import { figure, needsChromium, PATIENCE_MS, settles, textOf, visit } from './browser.ts'
+import { needsChromium, PATIENCE_MS, settles, textOf, visit } from './browser.ts'
 import { Stage } from './stage.ts'
 
 const JOBS = 400
@@ -17,13 +17,16 @@ const LAG = 'figure[aria-label="Lag"]'
 /** The figures that the chart of the lag shows while the pointer crosses it, without repetitions. */
 async function lagsIn(page: Page): Promise<string[]> {
   await page.locator(`${LAG} .blank`).waitFor({ state: 'detached' })
-  const box = await page.locator(`${LAG} .u-over`).boundingBox()
-  assert.ok(box)
+  const plot = page.locator(`${LAG} .u-over`)
   const seen: string[] = []
-  for (let x = 1; x < box.width; x += 3) {
+  for (let x = 1; ; x += 3) {
+    // A finding that appears above the chart moves it away from the pointer, and the figure is then that of now.
+    const box = await plot.boundingBox()
+    assert.ok(box)
+    if (x >= box.width) break
     await page.mouse.move(box.x + x, box.y + box.height / 2)
-    const shown = await figure(page, 'Lag')
-    if (shown !== seen.at(-1)) seen.push(shown)
+    const [, when = '', shown = ''] = await page.locator(`${LAG} figcaption > *`).allTextContents()
+    if (when.startsWith('at ') && shown !== seen.at(-1)) seen.push(shown)
   }
   await page.mouse.move(0, 0)
   return seen
