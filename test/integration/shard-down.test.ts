@@ -60,7 +60,7 @@ type Site = Awaited<ReturnType<typeof siteOf>>
 async function checkHealth({ ctl, get }: Site): Promise<void> {
   const [health, streams] = await Promise.all([ctl('health'), ctl('streams lost*')])
   assert.notEqual(health.code, 0)
-  assert.match(health.stdout, /Stuck: .* of lost: The queue has 12 partitions with 12 entries/)
+  assert.match(health.stdout, /Stuck: queue lost: The queue has 12 partitions with 12 jobs/)
   assert.match(streams.stdout, /^lost +stream +12 .* 12, no list$/m)
   const finding = { key: 'lost', cause: 'no-list', partitions: 12 }
   assert.partialDeepStrictEqual((await get('findings')).findings[0], finding)

@@ -68,7 +68,7 @@ fullTest('ids of 0.5 are restored beside a table, and 0.5 is told that it takes 
       assert.equal((await live.slotcast(['export', '--lossy', '--out', file])).code, 0)
       const { code, stdout, stderr } = await old.slotcast(['migrate', 'import', file])
       assert.notEqual(code, 0)
-      assert.match(stdout + stderr, /table of job ids, which needs cluster version 16/)
+      assert.match(stdout + stderr, /table of job ids or steps, which needs cluster version 16/)
       const omitted = await live.incomplete(old, '--keys', 'q')
       assert.match(omitted['{q}:@jobs'] ?? '', /needs cluster version 16/)
       assert.equal(await old.ask('EXISTS', '{q}:@jobs'), 0)
