@@ -236,6 +236,8 @@ for (const [language, clicks, text] of [
     open('', async page => {
       await sidebarLink(page, `${language} API`).click()
       await page.waitForURL(`**/api/${language.toLowerCase()}/**`)
+      // Go's reference is a page of the site, whose outline is folded in a window of this width.
+      if (language === 'Go') await page.getByRole('button', { name: 'On this page' }).click()
       for (const name of clicks) await page.getByRole('link', { name, exact: true }).first().click()
       await page.getByText(text).filter({ visible: true }).first().waitFor()
     }),
