@@ -112,7 +112,8 @@ export const queueBugs: readonly Planted[] = [
         to: '  if (expiry <= now)',
       },
     ],
-    caughtBy: MODEL,
+    // With this bug, some seeds wait a long time for jobs that never end.
+    caughtBy: { ...MODEL, likely: 7 },
   },
   {
     name: 'hash-decides-id',

@@ -39,7 +39,7 @@ export const sickBugs: readonly Planted[] = [
         to: "if (this.#has('slow')) return 'slow'",
       },
     ],
-    caughtBy: { ...SEEDS, likely: 55 },
+    caughtBy: { ...SEEDS, likely: 30 },
   },
   {
     name: 'damage-stops-snapshots',
