@@ -14,10 +14,9 @@ const BATCH = Array.from({ length: BATCH_JOBS }, () => ({ data: DATA }))
 export async function withQueue<T>(
   { grpc }: Leader,
   use: (queue: Queue) => Promise<T>,
-  options: { rememberIdsMs?: number } = {},
 ): Promise<T> {
   const client = await connect(`127.0.0.1:${grpc}`)
-  return await use(client.queue(QUEUE, options)).finally(() => client.close())
+  return await use(client.queue(QUEUE)).finally(() => client.close())
 }
 
 export async function add(queue: Queue, kind: JobKind, seconds: number): Promise<Driven> {

@@ -1,32 +1,23 @@
 // Jobs added and done a second: the TypeScript client's queue on three replicas, beside BullMQ on a redis-server with
-// `appendfsync always`. Also the time of `run`, and the memory of records. The phase `worker` weighs a worker over a
-// million jobs.
+// `appendfsync always`. Also the time of `run`. The phase `worker` weighs a worker over a million jobs.
 
 import { execFile } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Queue } from '../src/client/index.ts'
 import { type Context, ourContender, startCluster } from './bench-context.ts'
 import { redisContender } from './beside-redis.ts'
-import { BATCH_JOBS, bullmqDrives, IN_FLIGHT, type JobKind, RESULT } from './bullmq.ts'
+import { BATCH_JOBS, bullmqDrives, IN_FLIGHT, type JobKind } from './bullmq.ts'
 import type { Cluster, Leader } from './cluster.ts'
 import { type Contender, compete, cpuOf, type Driven, perSecond } from './contender.ts'
-import { add, DATA, QUEUE, run, withQueue, work } from './job-loads.ts'
-import { pause } from './processes.ts'
+import { add, QUEUE, run, withQueue, work } from './job-loads.ts'
 import { ask, hasRedis, RedisServer } from './redis.ts'
-import { type Bound, least, makeRow, most } from './report.ts'
+import { least, makeRow, most } from './report.ts'
 import { medianOf, ratios } from './statistics.ts'
 
 const MILLION = 1_000_000
 const MIB = 2 ** 20
-const RECORDS = 10_000
-const REMEMBER_MS = 25_000
-const EXPIRY_POLLS = 60
-const POLL_MS = 500
-/** MEMORY USAGE is an estimate. */
-const FREED_PART_MIN = 0.8
 
 /** The rows for adding and for working, each with the least ratio to BullMQ. */
 const RACES: Readonly<Record<JobKind, readonly (readonly [what: string, bound: number])[]>> = {
@@ -53,13 +44,10 @@ export async function jobsPhase(context: Context): Promise<void> {
   let server: RedisServer | null = null
   try {
     server = await RedisServer.start(durability)
-    const leader = await cluster.leaderOf(QUEUE)
-    await withQueue(leader, queue => weighRecords(context, queue, cluster), {
-      rememberIdsMs: REMEMBER_MS,
-    })
     for (const kind of Object.keys(RACES) as JobKind[]) await race(context, cluster, server, kind)
     const times = await withQueue(await emptied(cluster), queue => run(queue, context.plan.seconds))
-    tell(context, 'median of run, one at a time', 'ms', medianOf(times))
+    const [what, ours] = ['median of run, one at a time', [medianOf(times)]]
+    context.row(makeRow({ phase: 'jobs', what, unit: 'ms', ours, judged: ours }))
   } finally {
     await Promise.all([cluster.stop(), server?.stop()])
   }
@@ -133,58 +121,6 @@ async function race(
       }),
     )
   }
-}
-
-function tell(context: Context, what: string, unit: string, value: number, bound?: Bound): void {
-  context.row(
-    makeRow({ phase: 'jobs', what, unit, ours: [value], judged: [value], ...(bound && { bound }) }),
-  )
-}
-
-/** The leader also grows by its cache of the log, so this measures what it frees as the records expire. */
-async function weighRecords(context: Context, queue: Queue, cluster: Cluster): Promise<void> {
-  // Leaders move in the first seconds of a cluster.
-  const askLeader = async (...args: string[]): Promise<string> =>
-    ask((await cluster.leaderOf(QUEUE)).resp, args)
-  const number = async (...args: string[]): Promise<number> =>
-    Number(/^(?:used_memory)?:(\d+)/m.exec(await askLeader(...args))?.[1])
-  const count = context.isQuick ? RECORDS / 5 : RECORDS
-  const jobs = Array.from({ length: count }, () => ({
-    data: DATA,
-    id: randomUUID(),
-    keepResult: true,
-  }))
-  const used = async (): Promise<number> => {
-    await askLeader('MEMORY', 'PURGE')
-    // Buffers are freed in the background.
-    await pause(POLL_MS)
-    await askLeader('MEMORY', 'PURGE')
-    return await number('INFO', 'memory')
-  }
-  const usage = (kind: string) => number('MEMORY', 'USAGE', `{${QUEUE}}:${kind}:${jobs[0]?.id}`)
-  await queue.addMany(jobs)
-  await work(queue)
-  const [record, idKey, peak] = [await usage('job'), await usage('id'), await used()]
-  const keys = await number('DBSIZE')
-  if (keys <= 2 * count) throw new Error(`only ${keys} keys are left of ${count} ids and records`)
-  const result = JSON.stringify(RESULT).length
-  tell(
-    context,
-    'MEMORY USAGE of a record with a UUID, beside its result',
-    'B',
-    record - result,
-    most(300),
-  )
-  tell(context, 'MEMORY USAGE of the key of its id', 'B', idKey)
-  for (let i = 0; i < EXPIRY_POLLS && (await number('DBSIZE')) > 1; i += 1) await pause(POLL_MS)
-  const freed = (peak - (await used())) / count
-  tell(
-    context,
-    'used_memory that returns as both expire',
-    'B',
-    freed,
-    least(FREED_PART_MIN * (record + idKey)),
-  )
 }
 
 async function weighWorker(context: Context, { grpc }: Leader): Promise<void> {
