@@ -77,7 +77,7 @@ install_servers() {
 bench_path=$PWD/.tmp/servers/nats:$(dirname "${REDIS_8_SERVER:-$PWD/.tmp/servers/redis/bin/redis-server}")
 install_nats() {
   [[ -x .tmp/servers/nats/nats-server ]] && return
-  GOBIN=$PWD/.tmp/servers/nats go install github.com/nats-io/nats-server/v2@v2.15.3 && return
+  GOBIN=$PWD/.tmp/servers/nats go install github.com/nats-io/nats-server/v2@v2.15.4 && return
   echo 'NATS 2.15 is unavailable. It needs Go and its module proxy.'
   return 1
 }
@@ -106,6 +106,9 @@ install_actionlint() {
 
 # On a machine without a container engine, a script beside the checkout may start one.
 engine_tool=../shared/tools/container-engine
+# That script also makes the image on which cluster/Dockerfile builds.
+NODE_MAJOR=$(<.nvmrc)
+export NODE_MAJOR
 if [[ -x $engine_tool ]] && ((EUID == 0)) && [[ $("$engine_tool" env) == *"DOCKER_HOST=${DOCKER_HOST:-}"* ]]; then
   eval "$("$engine_tool" env)"
 else

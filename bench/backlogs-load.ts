@@ -78,7 +78,7 @@ export class Backlogs {
     const batch = batchOf(this.#plan.valueBytes)
     return this.#readAll(async (name, check) => {
       const key = this.#shape.kind === 'delayed' ? `{${name}}:later` : name
-      for (let start = '-'; ; ) {
+      for (let start = '-'; ;) {
         const ids = check(await this.#ask(router, key, ['XRANGE', key, start, '+', 'COUNT', batch]))
         if (ids.length < batch) return
         start = `(${ids.at(-1)}`
@@ -92,7 +92,7 @@ export class Backlogs {
     return this.#readAll(async (key, check, length) => {
       await this.#ask(router, key, ['XGROUP', 'CREATE', key, 'g', 0, 'MKSTREAM'])
       const read = ['XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', batch, 'BLOCK', STALL_MS]
-      for (let left = length; left > 0; ) {
+      for (let left = length; left > 0;) {
         const reply = await this.#ask(router, key, [...read, 'STREAMS', key, '>'])
         if (!reply.includes(key)) return
         const ids = check(reply.subarray(reply.indexOf(key) + key.length + 2))

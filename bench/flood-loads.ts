@@ -79,7 +79,7 @@ export class Flood {
   readBack(): Promise<void> {
     return this.#overResp('stream', STREAMS, async (key, ask) => {
       let left = Number(await ask('XLEN', key))
-      for (let from = '-'; left > 0; ) {
+      for (let from = '-'; left > 0;) {
         const page = listOf(await ask('XRANGE', key, from, '+', 'COUNT', PAGE))
         if (page.length === 0) throw new Error('a stream was not read to its end')
         from = `(${listOf(page.at(-1))[0]}`
@@ -91,7 +91,7 @@ export class Flood {
   /** Fills the memory with lists. */
   fill(): Promise<void> {
     return this.#overResp('list', 30, async (key, ask) => {
-      for (let refusals = 0; refusals < 10; ) {
+      for (let refusals = 0; refusals < 10;) {
         if (!((await ask('RPUSH', key, VALUE, VALUE)) instanceof Refused)) continue
         refusals += 1
         await pause(RETRY_MS)

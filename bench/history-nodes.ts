@@ -26,7 +26,7 @@ export const writtenBytes = ({ nodes }: LocalCluster): Promise<number[]> =>
 /** @returns a count of bytes, once it has all but stopped rising */
 async function whenCalm(read: () => Promise<number>): Promise<number> {
   const end = performance.now() + STALL_MS
-  for (let before = await read(); ; ) {
+  for (let before = await read(); ;) {
     await pause(CALM_MS)
     const now = await read()
     if (now - before < MIB || performance.now() > end) return now
@@ -40,7 +40,7 @@ export async function until(
   holds: () => Promise<boolean>,
 ): Promise<void> {
   // A node that is starting refuses connections.
-  for (const end = performance.now() + ms; !(await holds().catch(() => false)); ) {
+  for (const end = performance.now() + ms; !(await holds().catch(() => false));) {
     if (performance.now() > end) throw new Error(`waited in vain until ${what}`)
     await pause(POLL_MS)
   }

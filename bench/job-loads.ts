@@ -53,7 +53,7 @@ export async function work(queue: Queue, concurrency = IN_FLIGHT): Promise<Drive
 export async function run(queue: Queue, seconds: number): Promise<number[]> {
   queue.work(() => RESULT)
   const times: number[] = []
-  for (const end = performance.now() + seconds * 1_000; performance.now() < end; ) {
+  for (const end = performance.now() + seconds * 1_000; performance.now() < end;) {
     const since = performance.now()
     await queue.run(DATA)
     times.push(performance.now() - since)

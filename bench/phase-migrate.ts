@@ -145,7 +145,7 @@ async function followAndCutOver(sides: Sides, { plan }: Context): Promise<Figure
 async function sampleLag({ redis }: Sides, link: FollowerLink, seconds: number): Promise<number[]> {
   const client = await RespClient.open(`127.0.0.1:${redis.port}`)
   const lags: number[] = []
-  for (const end = performance.now() + seconds * 1000; performance.now() < end; ) {
+  for (const end = performance.now() + seconds * 1000; performance.now() < end;) {
     const offset = Number((await client.info('replication')).get('master_repl_offset'))
     const from = performance.now()
     while (((await link.status()).primaries[0]?.committed ?? 0) < offset) await pause(TICK_MS)

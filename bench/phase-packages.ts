@@ -107,7 +107,7 @@ function session(): Pair[] {
   const calls = new SessionReader(new ArgvBuilder())
   const readRequest = (): number => {
     let count = 0
-    for (calls.begin(requestBytes); calls.next(); ) count += 1
+    for (calls.begin(requestBytes); calls.next();) count += 1
     return count
   }
   const id = bulk(Buffer.from('1700000000000-0'))

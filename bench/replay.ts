@@ -70,7 +70,7 @@ function entriesOf(commands: string): Buffer[] {
   const bytes = Buffer.from(commands, 'latin1')
   const argv = new Argv()
   const runs: Buffer[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     at = parseMultibulk(argv, bytes, at, bytes.length)
     if (at <= 0) throw new Error('the recording has a broken command')
     const run = runOf(argv)

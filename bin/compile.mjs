@@ -43,7 +43,7 @@ export async function compile(directory, isCtl) {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     tsconfigRaw: {},
     // The engine keeps the text in memory, with two bytes a character if one comment needs them.
     minifyWhitespace: true,

@@ -1,17 +1,15 @@
 # The image of one node: the package that `npm pack` makes, with the dependencies that the lock file names.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /checkout
 COPY package.json package-lock.json ./
-COPY bin/runtime bin/runtime
-# The Node.js among the dependencies is for machines without a recent one; this image has it.
-RUN npm ci --ignore-scripts --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/.bin/node
+RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
 RUN npm pack --silent && mkdir /app && tar -xzf slotcast-*.tgz -C /app --strip-components=1 \
   && cp package-lock.json /app && cd /app \
   && npm ci --omit=dev --ignore-scripts --no-audit --no-fund --prefer-offline \
   && rm package-lock.json
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=build /app ./

@@ -1,4 +1,4 @@
-// npm's `prepare`: builds the package for `npm ci`, `npm pack`, and an installation from git. It runs on npm's Node.js.
+// npm's `prepare`: builds the package for `npm ci`, `npm pack`, and an installation from git.
 
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'

@@ -111,7 +111,7 @@ function addLocalClusterCommands(program: Command): void {
       const dataDir = flags.temporary ? temporaryDirectory() : flags.dataDir
       await new Supervisor({ ...flags, cluster, dataDir }).run()
       // An IPC channel to a parent would keep this process alive.
-      if (process.connected) process.disconnect()
+      if (process.connected) process.disconnect?.()
     })
   addAccessFlags(program.command('join'))
     .description('run one more node beside those of `dev`, until Ctrl-C')
@@ -124,7 +124,7 @@ function addLocalClusterCommands(program: Command): void {
     .option('--node <name>', 'run as this node, even if it has lost its directory')
     .action(async (flags: JoinFlags) => {
       const { joinLocally } = await import('./cli/dev/join.ts')
-      await joinLocally(flags).finally(() => process.connected && process.disconnect())
+      await joinLocally(flags).finally(() => process.connected && process.disconnect?.())
     })
 }
 

@@ -41,10 +41,10 @@ jobs:
             { echo "The chart and the image would both be $IMAGE. Give CHART_REGISTRY a path of its own."; exit 1; }
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/setup-python@v5
         with:
-          python-version: '3.13'
+          python-version-file: .python-version
       - uses: actions/setup-go@v5
         with:
           go-version-file: clients/go/go.mod
@@ -52,7 +52,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       - uses: azure/setup-helm@v4
       - run: npm ci --no-audit --no-fund
       - env:
@@ -110,7 +110,7 @@ jobs:
           name: release
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           registry-url: ${{ vars.NPM_REGISTRY }}
       - env:
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
@@ -142,7 +142,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           server-id: release
           server-username: MAVEN_USERNAME
           server-password: MAVEN_PASSWORD

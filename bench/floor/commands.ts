@@ -50,7 +50,7 @@ export class Values {
   #used = 0
 
   apply(batch: Buffer): void {
-    for (const cursor = new CommandCursor(batch); cursor.next(); ) {
+    for (const cursor = new CommandCursor(batch); cursor.next();) {
       const size = cursor.end - cursor.lastWord
       if (this.#used + size > this.#block.length) this.#addBlock(size)
       this.#used += batch.copy(this.#block, this.#used, cursor.lastWord, cursor.end)

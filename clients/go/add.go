@@ -183,7 +183,7 @@ func (q *Queue[T]) AddMany(ctx context.Context, jobs []NewJob[T]) (_ []Added, er
 
 // submitMany returns how many jobs it has started, each of which ends its place in the wave.
 func (q *Queue[T]) submitMany(all []*pending, added []Added, wave *wave) (started int) {
-	for ended := 0; ended < len(all); ended++ {
+	for ended := range all {
 		if started < len(all) && started-ended <= addManyStep && !all[started].isCalledOff() {
 			step := all[started:min(started+addManyStep, len(all))]
 			for _, p := range step {

@@ -80,7 +80,7 @@ func (c *Client) lifeOf(ctx context.Context) context.Context {
 func (c *Client) repeat(
 	ctx context.Context, cmd command, try func(n *node, doubtSince time.Time) (inDoubt bool, err error),
 ) error {
-	r, life := retries{route: route{cluster: c.cluster, slot: cmd.slot}, marked: cmd.marked}, c.lifeOf(ctx)
+	r, life := retries{cluster: c.cluster, slot: cmd.slot, marked: cmd.marked}, c.lifeOf(ctx)
 	for {
 		if life.Err() != nil {
 			return r.giveUp(ErrClosed)

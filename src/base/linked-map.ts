@@ -71,7 +71,7 @@ export class LinkedMap<K, V> {
 
   /** Keys and values in order. The current entry and those before it may be deleted during iteration. */
   *[Symbol.iterator](): Generator<readonly [K, V]> {
-    for (let link = this.#first; link !== null; ) {
+    for (let link = this.#first; link !== null;) {
       const { after } = link
       yield [link.key, link.value]
       link = link.gone ? after : link.after

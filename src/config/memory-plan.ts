@@ -20,7 +20,7 @@ const SMALL_NODE_BYTES = 384 * MiB
 const SMALL_DATA = { share: 7 / 16, min: 80 * MiB, max: 160 * MiB }
 
 /** V8's flags come and go, and an unknown one ends the start. So only this version is tuned. */
-export const IS_TESTED_V8: boolean = process.versions.v8.startsWith('13.6.')
+export const IS_TESTED_V8: boolean = process.versions.v8.startsWith('14.6.')
 
 /**
  * Size of V8's young generation, in MiB: half of the default, which fits the CPU's caches better, while less would
@@ -28,11 +28,6 @@ export const IS_TESTED_V8: boolean = process.versions.v8.startsWith('13.6.')
  * command with 2, and 5.2 us with 8 and with 16.
  */
 const YOUNG_MIB = 8
-/**
- * Lets V8 collect young objects while it marks the heap in the background. Otherwise each such collection finishes the
- * marking at once, which blocks for half a second with six million objects.
- */
-const PHASE_FLAGS = IS_TESTED_V8 ? ['--no-separate-gc-phases'] : []
 const TUNING_FLAGS = [
   // Otherwise every 64 MiB of new buffers start a full collection: five per second at 120,000 XADD/s.
   '--external-memory-accounted-in-global-limit',
@@ -80,7 +75,7 @@ export function heapFlagsFor(memory: number, dataBytes: number | null): readonly
   const heap = Math.max(memory * HEAP_SHARE, (dataBytes ?? 0) / DATA_SHARE)
   const heapMiB = Math.max(HEAP_MIB_MIN, Math.ceil(heap / MiB))
   const youngMiB = memory < SMALL_NODE_BYTES ? YOUNG_MIB / 2 : YOUNG_MIB
-  return [`--max-semi-space-size=${youngMiB}`, ...PHASE_FLAGS, `--max-old-space-size=${heapMiB}`]
+  return [`--max-semi-space-size=${youngMiB}`, `--max-old-space-size=${heapMiB}`]
 }
 
 /** All of Node.js' flags for a node. The parameters are those of `heapFlagsFor`. */

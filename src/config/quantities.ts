@@ -40,7 +40,7 @@ export function isAmbiguousNumber(text: string): boolean {
 function amountsIn(text: string): readonly Amount[] | Error {
   const amounts: Amount[] = []
   const plain = tidied(text).replace(/^\+/, '')
-  for (AMOUNT.lastIndex = 0; AMOUNT.lastIndex < plain.length; ) {
+  for (AMOUNT.lastIndex = 0; AMOUNT.lastIndex < plain.length;) {
     const [, number, unit = ''] = AMOUNT.exec(plain) ?? []
     if (number === undefined) return []
     if (isAmbiguousNumber(number))

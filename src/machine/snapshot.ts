@@ -174,7 +174,7 @@ export class SnapshotCut {
     const writer = this.#writer
     writer.clear()
     writer.holes = holes
-    for (let summed = 0; !this.#ended && writer.length < bytesMax; ) {
+    for (let summed = 0; !this.#ended && writer.length < bytesMax;) {
       let from = writer.length
       if (!this.#frames.write(writer)) this.#writeEnd(writer)
       for (; holes !== null && summed < holes.length; summed += 1) {

@@ -50,7 +50,7 @@ export class DirectoryStore implements ObjectStore {
       const { offset, length } = range ?? { offset: 0, length: READ_BYTES_MAX }
       const { size } = await file.stat()
       const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, size - offset)))
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const { bytesRead } = await file.read(bytes, at, bytes.length - at, offset + at)
         if (bytesRead === 0) return bytes.subarray(0, at)
         at += bytesRead

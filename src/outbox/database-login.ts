@@ -63,7 +63,7 @@ export class DatabaseLogin {
       client.connect().then(() => resolve(client), reject)
       // The parser of `pg` throws at a method such as GSSAPI, which would end the process.
       for (const parse of socket.listeners('data') as ((bytes: Buffer) => void)[])
-        socket.off('data', parse).on('data', bytes => {
+        socket.off('data', parse).on('data', (bytes: Buffer) => {
           try {
             parse(bytes)
           } catch (error) {

@@ -13,13 +13,7 @@ const LINES_A_MINUTE_MAX = 60
 const DATABASE_SOURCES = ['lock', 'read', 'survey', 'strays', 'renewal'] as const
 export type DatabaseSource = (typeof DATABASE_SOURCES)[number]
 type Source =
-  | DatabaseSource
-  | 'connect'
-  | 'streams'
-  | 'changes'
-  | 'settling'
-  | 'backlog'
-  | 'lock offer'
+  DatabaseSource | 'connect' | 'streams' | 'changes' | 'settling' | 'backlog' | 'lock offer'
 
 export class Troubles {
   readonly #errors: Counter

@@ -13,7 +13,7 @@ const READ_BYTES = 4 * 1024 * 1024
 /** All entries of a log from `from` on, in batches. */
 export async function* entriesOf(log: ShardLog, from: Index): AsyncGenerator<readonly Entry[]> {
   const end = log.lastIndex() + 1
-  for (let next = from; next < end; ) {
+  for (let next = from; next < end;) {
     const entries = await readEntries(log, next, end)
     yield entries
     next += entries.length
@@ -43,7 +43,7 @@ export async function* stateOf(
 ): AsyncGenerator<Buffer> {
   const file = snapshots.open(shard, meta)
   if (file === null) throw new DiskError(`snapshot ${meta.index} of shard ${shard} is gone`, false)
-  for (let offset = 0; offset < file.size; ) {
+  for (let offset = 0; offset < file.size;) {
     const bytes = await new Promise<Buffer>((resolve, reject) => {
       file.read(offset, READ_BYTES, (error, found) =>
         error === null ? resolve(found) : reject(error),

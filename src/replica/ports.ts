@@ -247,11 +247,7 @@ export interface Query<R> {
 
 /** Why a replica does not take a request. */
 export type ReplicaRefusal =
-  | 'not-leader'
-  | 'overloaded'
-  | 'disk-full'
-  | 'peer-disk-full'
-  | 'too-large'
+  'not-leader' | 'overloaded' | 'disk-full' | 'peer-disk-full' | 'too-large'
 
 /** A part of the snapshot at (index, term). */
 export type SnapshotChunk = {

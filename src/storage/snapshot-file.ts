@@ -161,7 +161,7 @@ export function checkSnapshotFile(
   const frames: Frame[] = []
   let headsChecksum = 0
   let size = 0
-  for (let at = header.bytes; ; ) {
+  for (let at = header.bytes; ;) {
     const head = take(at, FRAME_HEAD_BYTES)
     if (head.length < FRAME_HEAD_BYTES) return `cut short at ${at}`
     const [mark, checksum] = [head.readUInt32LE(0), head.readUInt32LE(4)]

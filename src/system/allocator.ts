@@ -15,7 +15,7 @@ export function trimAllocator(): string | null {
   return null
 }
 
-/** Loading an extension is the only way in Node.js 24 to call a C function without an addon. */
+/** Loading an extension calls a C function without an addon, and without the warning that node:ffi prints. */
 function openLoader(): Loader | null {
   try {
     const { DatabaseSync } = process.getBuiltinModule('node:sqlite')

@@ -35,7 +35,7 @@ export class ScratchFile {
     this.remove(name)
     const pages: number[] = []
     this.#use(descriptor => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const within = at % PAGE_BYTES
         if (within === 0) pages.push(this.#free.pop() ?? this.#grow())
         const length = Math.min(PAGE_BYTES - within, bytes.length - at)

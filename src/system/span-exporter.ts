@@ -14,15 +14,16 @@ import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto'
 import {
   defaultResource,
   detectResources,
-  envDetector,
+  resourceAttributesEnvDetector,
   resourceFromAttributes,
+  serviceNameEnvDetector,
 } from '@opentelemetry/resources'
 import {
   AlwaysOnSampler,
-  BasicTracerProvider,
   BatchSpanProcessor,
   type SpanExporter,
-} from '@opentelemetry/sdk-trace-base'
+  TracerProvider,
+} from '@opentelemetry/sdk-trace'
 import type { Logger } from '../base/log.ts'
 import type { CommandRecord } from '../base/tracing.ts'
 import { VERSION } from '../base/version.ts'
@@ -40,7 +41,7 @@ const WARN_EVERY_MS = 60_000
 const CLOCK_DISTANCE_MS = 2
 
 export class SpanExport {
-  readonly #provider: BasicTracerProvider
+  readonly #provider: TracerProvider
   readonly #tracer: Tracer
 
   constructor(url: string, node: string, cluster: string, logger: Logger) {
@@ -51,13 +52,15 @@ export class SpanExport {
       'slotcast.cluster': cluster,
     })
     const exporter = logging(new OTLPTraceExporter({ url }), logger)
-    this.#provider = new BasicTracerProvider({
+    this.#provider = new TracerProvider({
       resource: defaultResource()
         .merge(own)
-        .merge(detectResources({ detectors: [envDetector] })),
+        .merge(
+          detectResources({ detectors: [resourceAttributesEnvDetector, serviceNameEnvDetector] }),
+        ),
       // The broker has sampled already.
       sampler: new AlwaysOnSampler(),
-      spanProcessors: [new BatchSpanProcessor(exporter, BATCHES)],
+      spanProcessors: [new BatchSpanProcessor({ exporter, ...BATCHES })],
     })
     this.#tracer = this.#provider.getTracer('slotcast', VERSION)
   }

@@ -53,7 +53,7 @@ export class Connection {
 
   private constructor(socket: Socket) {
     this.#socket = socket
-    socket.on('data', bytes => this.#take(bytes))
+    socket.on('data', (bytes: Buffer) => this.#take(bytes))
     socket.on('error', () => {})
     socket.on('close', () => this.#end('the connection broke'))
   }

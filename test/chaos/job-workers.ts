@@ -92,7 +92,7 @@ export class JobWorkers extends Jobs {
       for (const job of jobs) this.history.deliveries.push({ t0, t1, job })
       const { ms, renews, finishes } = manner()
       if (renews) for (const { id } of jobs) this.keptAt.set(id, t0)
-      for (const end = Date.now() + ms; Date.now() < end; ) {
+      for (const end = Date.now() + ms; Date.now() < end;) {
         await sleep(Math.min(RENEW_MS, end - Date.now()))
         if (renews) await this.#renew(name, jobs, client)
       }

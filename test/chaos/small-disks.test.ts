@@ -99,7 +99,7 @@ fullTest('a single node whose disk was full takes writes again without a restart
         const push = () => connection.ask(['RPUSH', 'list', VALUE], 10_000)
         for (let round = 0; round < 2; round += 1) {
           let length = 0
-          for (let refused = 0; refused < 12; ) {
+          for (let refused = 0; refused < 12;) {
             const reply = await push()
             refused = reply instanceof Refused ? refused + 1 : 0
             if (reply instanceof Refused) assert.equal(reply.word, 'MISCONF')

@@ -20,7 +20,7 @@ const MISSED = [300, 50, 50]
 const release = earlierBuild(RELEASE_0_4)
 
 async function runScripts(cluster: LocalCluster, count: number): Promise<void> {
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const connection = await Connection.open(cluster.respPort(await cluster.leaderOf('a')))
     while (left > 0 && !((await connection.ask(['EVAL', SCRIPT, 1, 'a'])) instanceof Refused))
       left -= 1

@@ -6,11 +6,7 @@ import { after, test } from 'node:test'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
-import {
-  BasicTracerProvider,
-  InMemorySpanExporter,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base'
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace'
 import { connect, RetryLater } from '../../src/client/index.ts'
 import { tracing } from '../../src/client/tracing.ts'
 import { startCluster } from '../../src/testing/cluster.ts'
@@ -164,8 +160,8 @@ test('no middleware makes a job done whose handler has not succeeded', LIMIT, as
 })
 
 const exporter = new InMemorySpanExporter()
-const tracerProvider = new BasicTracerProvider({
-  spanProcessors: [new SimpleSpanProcessor(exporter)],
+const tracerProvider = new TracerProvider({
+  spanProcessors: [new SimpleSpanProcessor({ exporter })],
 })
 const tracer = tracerProvider.getTracer('test')
 context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable())

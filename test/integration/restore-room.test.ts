@@ -51,7 +51,7 @@ async function fillUp({ cluster }: Rig, names: readonly string[], random: Prng):
   }))
   // Entries move to disk, so after as many bytes as the memory has, a list takes what is left.
   const ballast = { name: 'lists', keys: 1, text: 'x'.repeat(20_000) }
-  for (let n = 0, bytes = 0, isFull = false; !isFull; ) {
+  for (let n = 0, bytes = 0, isFull = false; !isFull;) {
     const { name, keys, text } = bytes < 64 * MIB ? random.pick(kinds) : ballast
     const key = `${name.replace(' ', '-')}${random.below(keys)}`
     for (const end = n + 8; n < end; n += 1)
@@ -74,7 +74,7 @@ async function digestsOf({ ask }: Rig): Promise<Record<string, string>> {
       hash.update(JSON.stringify(await contentsOf(ask, [key])))
     else {
       hash.update(JSON.stringify(await ask('XINFO', 'GROUPS', key)))
-      for (let from = '-'; from !== ''; ) {
+      for (let from = '-'; from !== '';) {
         const page = listOf(await ask('XRANGE', key, from, '+', 'COUNT', 100))
         hash.update(JSON.stringify(page))
         from = page.length < 100 ? '' : `(${listOf(page.at(-1))[0]}`

@@ -57,6 +57,8 @@ async function ownTraces(cluster: LocalCluster, leader: number): Promise<void> {
     'network.protocol.name': 'resp',
   })
   assert.equal(write.resource['service.name'], 'slotcast')
+  assert.equal(write.resource['team'], 'shop')
+  assert.equal(receiver.authorization, 'token')
   assert.equal(write.resource['service.instance.id'], `n${leader}`)
   assert.deepEqual((await traced(({ name }) => name === 'XLEN')).stages, ['read', 'reply'])
   assert.deepEqual((await traced(({ name }) => name === 'XREAD')).stages, ['read', 'wait', 'reply'])
@@ -123,7 +125,11 @@ async function hangingCollector(cluster: LocalCluster, leader: number): Promise<
 
 test('traces of commands', { timeout: 120_000 }, async t => {
   t.after(() => receiver.close())
-  Object.assign(process.env, { OTEL_EXPORTER_OTLP_ENDPOINT: await receiver.listen() })
+  Object.assign(process.env, {
+    OTEL_EXPORTER_OTLP_ENDPOINT: await receiver.listen(),
+    OTEL_EXPORTER_OTLP_HEADERS: 'authorization=token',
+    OTEL_RESOURCE_ATTRIBUTES: 'team=shop',
+  })
   await LocalCluster.run({}, async cluster => {
     await cluster.awaitHome()
     const leader = await cluster.leaderOf(KEY)

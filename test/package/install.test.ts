@@ -1,6 +1,6 @@
 // The packages as an ordinary user installs and uses them, in empty folders outside the checkout.
 //
-// An installation unpacks a Node.js of 190 MB, so the tests share what the README installs, and one project.
+// An installation is slow, so the tests share what the README installs, and one project.
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -17,7 +17,7 @@ import { Newcomer, ROOT } from './newcomer.ts'
 import { followReadme, whyNotFollowReadme } from './readme.ts'
 
 const { version, devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-const TYPES = `typescript@${devDependencies.typescript} @types/node@20`
+const TYPES = `typescript@${devDependencies.typescript} @types/node@${devDependencies['@types/node']}`
 
 /** A call of a generic function of Go looks like a link. */
 const CODE_BLOCK = /^```.*?^```/gms
@@ -184,7 +184,7 @@ function inProject(): void {
 
   fullTest('a project with Vitest uses slotcast/testing, with types', async () => {
     // Only now, or their dependencies could hide one that the package lacks.
-    await user.run('npm install vitest@4 ioredis@5', folder)
+    await user.run('npm install vitest@5 ioredis@6', folder)
     const page = readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')
     const [, sample = ''] = page.match(/```ts\n(import [^\n]* from 'vitest'.*?)```/s) ?? []
     for (const name of ['a', 'b']) writeFileSync(join(folder, `${name}.test.ts`), sample)
@@ -234,25 +234,15 @@ function inProject(): void {
   })
 }
 
-fullTest('on Node.js 26, the client reaches an IP address with TLS', async () => {
-  const folder = await project('newer node', 'node@26')
-  assert.match(await user.run('npx node --version', folder), /^v26\./m)
-  const files = `'${join(ROOT, 'test/unit/client/{server-name,credentials}.test.ts')}'`
-  const report = await user.run(`npx node --test --test-reporter=tap ${files}`, folder)
-  assert.match(report, /^# pass [1-9]/m)
-})
-
-/** npm 12 runs no install scripts, and itself needs Node.js 22. */
-async function checkWithNpm12(major: number): Promise<void> {
-  const tools = await project(`tools ${major}`, `node@${major} npm@12`)
-  const folder = user.folder(`npm 12 on ${major}`)
-  const environment = `export PATH='${tools}/node_modules/.bin':"$PATH" XDG_CACHE_HOME="$PWD/cache"`
+/** npm 12 runs no install scripts. */
+async function checkWithNpm12(): Promise<void> {
+  const tools = await project('tools', 'npm@12')
+  const folder = user.folder('npm 12')
+  const environment = `export PATH='${tools}/node_modules/.bin':"$PATH"`
   const run = (command: string) => user.run(`${environment}; ${command}`, folder)
   assert.match(await run('npm --version'), /^12\./)
-  await run(`npm init -y && npm pkg set scripts.version='node -v' && npm install -D ${tarball}`)
-  assert.match(await run('npm run --silent version'), new RegExp(`^v${major}\\.`))
+  await run(`npm init -y && npm install -D ${tarball}`)
   assert.match(await run('npx slotcast --version'), new RegExp(`^${version}$`, 'm'))
-  assert.equal(existsSync(join(folder, 'cache/slotcast')), major < 24)
   await checkDev(`sh -c '${environment.replaceAll("'", '"')}; exec npx slotcast "$@"' sh`, folder)
 }
 
@@ -268,8 +258,7 @@ suite('the package is installed', { concurrency: 2 }, () => {
     test('the commands of the README work in their order', { skip }, () => followReadme(user))
     suite('globally', globally)
     suite('in a project', inProject)
-    for (const major of [22, 26])
-      fullTest(`with npm 12, a project stays on Node.js ${major}`, () => checkWithNpm12(major))
+    fullTest('with npm 12', checkWithNpm12)
   })
 
   fullTest('from a git URL', async () => {

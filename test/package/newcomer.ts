@@ -21,7 +21,7 @@ import { eventually } from '../support/until.ts'
 export const ROOT = join(import.meta.dirname, '../..')
 const NOBODY = 65_534
 const ids = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {}
-/** Without what npm adds for scripts, which has the Node.js of this project. */
+/** Without what npm adds for scripts, which has the programs of this project's packages. */
 const PATH = (process.env['PATH'] ?? '')
   .split(delimiter)
   .filter(folder => !folder.includes('node_modules'))

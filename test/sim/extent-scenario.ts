@@ -67,7 +67,7 @@ export class ExtentScenario extends MoveScenario {
   /** Appends `count` entries, and leaves the leader time to close them. */
   append(count: number): void {
     this.appendOnly(count)
-    for (let known = -1; known !== this.machineAt(this.leaderOf(this.shard)).extents.serial; ) {
+    for (let known = -1; known !== this.machineAt(this.leaderOf(this.shard)).extents.serial;) {
       known = this.machineAt(this.leaderOf(this.shard)).extents.serial
       this.pass(600)
     }

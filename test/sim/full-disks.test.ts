@@ -82,7 +82,7 @@ class Story extends ExtentScenario {
   /** @returns how many values were taken before the refusals lasted */
   fillWith(...command: string[]) {
     let taken = 0
-    for (let refused = 0; refused < 12; ) {
+    for (let refused = 0; refused < 12;) {
       assert.ok(taken < 2_000, 'the disks never fill')
       const reply = this.attempt(...command)
       const isRefused = /MISCONF|MOVED|TRYAGAIN/.test(reply)

@@ -101,7 +101,7 @@ export class JobEnding {
     if (!this.#site.isAudited) return
     this.#ask(`XREADGROUP GROUP audit x STREAMS ${JOBS.key} >`)
     const page = `XREADGROUP GROUP audit x COUNT ${AUDIT_PAGE} STREAMS ${JOBS.key} 0`
-    for (let count = AUDIT_PAGE; count === AUDIT_PAGE; ) {
+    for (let count = AUDIT_PAGE; count === AUDIT_PAGE;) {
       const entries = deliveredOf(this.#ask(page).answer)
       count = entries.length
       this.#audited.push(...entries)

@@ -31,7 +31,7 @@ class Finding extends Site {
 
   pages(method, request) {
     const pages = []
-    for (let pageToken = ''; pages.length === 0 || pageToken !== ''; ) {
+    for (let pageToken = ''; pages.length === 0 || pageToken !== '';) {
       const page = this.call(method, { ...request, pageToken })
       assert.ok(pages.push(page) < 100 && page.kind !== 'error', page.text)
       pageToken = page.nextPageToken

@@ -210,7 +210,7 @@ test('partitions are added up before a page is cut, and missing ones are told', 
   const whole = { key: 'q', lag: 6, state: 'stuck', partitions: 3, missingPartitions: 0 }
   for (const sort of ['name', 'length', 'rate', 'bytes', 'lag']) {
     const keys: string[] = []
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null;) {
       const { queues, next, total } = page(1 + (keys.length % 3), `SORT ${sort} COUNT 1${after}`)
       assert.equal(total, KEYS.length + 1)
       assert.ok(keys.push(queues[0]?.key ?? '') <= total)

@@ -151,7 +151,7 @@ export class SickNodes {
     const lost = leader.machine.damagedExtents().filter(({ isLost }) => isLost)
     const { scheduler } = this.#cluster
     const { process } = this.#cluster.machine(nodeOf(follower.id))
-    for (let index = follower.applied; index <= follower.durableIndex; ) {
+    for (let index = follower.applied; index <= follower.durableIndex;) {
       let entries = null
       process.run(() => {
         entries = follower.durableEntries(index, follower.durableIndex, 1024 * 1024)

@@ -40,7 +40,7 @@ class Backlogs extends ExtentScenario {
   /** Does up to `most` jobs, until none comes for two seconds. */
   work(most = Infinity): Entry[] {
     const done: Entry[] = []
-    for (let idle = 0; idle < 8 && done.length < most; ) {
+    for (let idle = 0; idle < 8 && done.length < most;) {
       const read = `XREADGROUP GROUP workers w COUNT 50 STREAMS ${Q} >`
       const jobs = deliveredOf(answerOf(this.do(...read.split(' '))))
       idle = jobs.length === 0 ? idle + 1 : 0

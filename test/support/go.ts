@@ -24,12 +24,12 @@ function go(cwd: string, ...args: readonly string[]) {
   return spawnSync('go', args, { cwd, env, encoding: 'utf8', timeout: DOWNLOAD_MS_MAX })
 }
 
-/** The line `go 1.26.0` of go.mod. */
+/** The line `go 1.27.0` of go.mod. */
 function wantedBy(module: string): string {
   return /^go \S+$/m.exec(readFileSync(join(module, 'go.mod'), 'utf8'))?.[0] ?? 'go'
 }
 
-/** 1.26 as 1026. 0: there is no version in the text. */
+/** 1.27 as 1027. 0: there is no version in the text. */
 function versionIn(text: string): number {
   const [, major = 0, minor = 0] = /(\d+)\.(\d+)/.exec(text) ?? []
   return Number(major) * 1_000 + Number(minor)

@@ -65,7 +65,7 @@ function nameFaults(name: string, type: string, help: string): string[] {
 
 function labelFaults(series: string, labels: string, type: string): string[] {
   const faults: string[] = []
-  for (let rest = labels; rest !== ''; ) {
+  for (let rest = labels; rest !== '';) {
     const [all = '', name = ''] = LABEL.exec(rest) ?? []
     if (all === '') return [`${series} has malformed labels`]
     if (name === 'le' && type !== 'histogram') faults.push(`${series} is no histogram`)

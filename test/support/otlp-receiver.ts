@@ -92,7 +92,10 @@ export class OtlpReceiver {
   /** It reads requests and never answers. */
   hangs = false
   unanswered = 0
+  /** That header of the last request. */
+  authorization: string | undefined
   readonly #server = createServer((request, response) => {
+    this.authorization = request.headers.authorization
     const take = (body: Buffer): void => {
       if (this.hangs) this.unanswered += 1
       else if (request.url !== '/v1/traces') response.writeHead(404).end()

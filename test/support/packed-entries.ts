@@ -39,7 +39,7 @@ export function unpacked(argv: readonly Buffer[]): Buffer[] {
     at += length
     return bytes.subarray(at - length, at)
   }
-  for (let names: Buffer[] = []; at < bytes.length; ) {
+  for (let names: Buffer[] = []; at < bytes.length;) {
     const count = number()
     if (count > 0) names = Array.from({ length: count }, word)
     else words.push(Buffer.from(`${names.length}`), ...names.flatMap(name => [name, word()]))

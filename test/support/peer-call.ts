@@ -45,7 +45,7 @@ export function legacyOpeningBytes(hello: Hello, to: number): Buffer {
 
 /** @returns the node whose connection begins with `bytes`; 0: it is none; null: more bytes are needed */
 export function callerIn(bytes: Buffer): number | null {
-  for (let at = HTTP2_PREFACE.length; at + HEAD_BYTES <= bytes.length; ) {
+  for (let at = HTTP2_PREFACE.length; at + HEAD_BYTES <= bytes.length;) {
     const end = at + HEAD_BYTES + bytes.readUIntBE(at, 3)
     if (end > bytes.length) break
     if (bytes[at + 3] === DATA) {

@@ -95,7 +95,7 @@ export class Nodes {
     const pieces = [first.subarray(TERM_BYTES)]
     const end = entryEnd(first, TERM_BYTES) - TERM_BYTES
     // A large entry comes in pieces.
-    for (let offset = first.length - TERM_BYTES; offset < end; ) {
+    for (let offset = first.length - TERM_BYTES; offset < end;) {
       const more = await read(from, offset)
       if (more === null) return null
       if (more.length === TERM_BYTES) throw new Unavailable(`entry ${shard}/${from} is cut short`)

@@ -27,7 +27,7 @@ export async function uploadBase(
   try {
     for (let offset = 0; offset < bytes; offset += OBJECT_BYTES) {
       const part = Buffer.allocUnsafe(Math.min(OBJECT_BYTES, bytes - offset))
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < part.length;) {
         if (rest.length === 0) rest = await nodes.state(shard, open, offset + at)
         const copied = rest.copy(part, at)
         rest = rest.subarray(copied)

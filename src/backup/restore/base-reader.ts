@@ -33,7 +33,7 @@ export class BaseReader {
 
   /** @param part must not change */
   write(part: Buffer): void {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const end = Math.min(part.length, at + this.#left)
       if (this.#step.kept) this.#pieces.push(part.subarray(at, end))
       this.#left -= end - at
@@ -63,7 +63,7 @@ export class BaseReader {
   }
 
   *#read(): Steps {
-    for (let type = 0; type !== END; ) {
+    for (let type = 0; type !== END;) {
       const head = yield { bytes: FRAME_HEAD_BYTES, kept: true }
       type = head[0] as number
       yield { bytes: head.readUInt32LE(1), kept: false }

@@ -134,7 +134,7 @@ export class LateEntries {
   /** Watches the streams that were made for a watched queue before its loss. */
   #noteNewKeys(keyspace: Keyspace, firstNumber: number): void {
     const { store } = keyspace
-    for (let at = store.order.from(firstNumber); at !== NOWHERE; ) {
+    for (let at = store.order.from(firstNumber); at !== NOWHERE;) {
       const { key, value, number } = store.read(at)
       const queue = this.#awaited.get(keyspace)?.get(key)
       if (queue !== undefined && value instanceof Stream && !queue.isLost())

@@ -240,7 +240,7 @@ function partitionedOf(
 
 /** @param from the number of the first key */
 export function* recordsIn({ store }: Keyspace, from = 0): Generator<KeyRecord> {
-  for (let at = store.order.from(from); at !== NOWHERE; ) {
+  for (let at = store.order.from(from); at !== NOWHERE;) {
     const record = store.read(at)
     yield record
     at = store.order.from(record.number + 1)

@@ -40,7 +40,7 @@ export function hasEntries(value: Value): boolean {
 /** The newest record of each id, in the order of the table, as far as it comes before `end`. */
 export function* newestIn(table: Table, end: StreamId = MAX_ID): Generator<TableRecord> {
   const { jobIndex, runs } = table
-  for (let from = table.firstId(); compareIds(from, table.topId()) <= 0; )
+  for (let from = table.firstId(); compareIds(from, table.topId()) <= 0;)
     for (const record of frontOf(table, from)) {
       const place = record.place as StreamId
       if (compareIds(place, end) >= 0) return

@@ -347,7 +347,7 @@ export class Sender {
     cut.inline?.()
     // The shard may search the whole queue for the jobs that must make way (taking-back.ts).
     const endsPut = key.backlog !== undefined && (ifExists === 'join' || ifExists === 'merge')
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       part.clear()
       isLast = cut.write(part, PART_BYTES)
       load.part(part.view(0, part.length))

@@ -72,7 +72,7 @@ async function replayShard(catalog: Catalog, history: History): Promise<void> {
 function hashOf(machine: Pick<StateMachine<unknown>, 'snapshot'>): string {
   const hash = createHash('sha256')
   const cut = machine.snapshot()
-  for (let chunk = cut.next(limits.snapshotChunkBytes); chunk !== null; ) {
+  for (let chunk = cut.next(limits.snapshotChunkBytes); chunk !== null;) {
     hash.update(chunk)
     chunk = cut.next(limits.snapshotChunkBytes)
   }

@@ -164,7 +164,7 @@ export class Catalog {
   /** The last complete point that is not after `time`. */
   async completeAt(time: Ms, { first, newest }: Extent): Promise<Point | null> {
     let found: Point | null = null
-    for (let low = first, high = newest; low <= high; ) {
+    for (let low = first, high = newest; low <= high;) {
       const middle = Math.floor((low + high) / 2)
       const point = await this.firstComplete(middle, high, 1)
       if (point === null || point.time > time) high = middle - 1

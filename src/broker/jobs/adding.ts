@@ -68,8 +68,7 @@ export type AddRequest = {
 }
 
 export type AddedJob =
-  | { readonly entry: string; readonly duplicate: boolean; readonly replaced: boolean }
-  | ErrorReply
+  { readonly entry: string; readonly duplicate: boolean; readonly replaced: boolean } | ErrorReply
 
 /** `index` is the job's position in the request. */
 type Valid = Appended & { readonly job: NewJob; readonly index: number }

@@ -84,7 +84,7 @@ export class DataCensus {
 
   #run(count: Count, pages: Generator<void>, units: number): void {
     this.#running = null
-    for (const end = count.units + units; count.units < end; )
+    for (const end = count.units + units; count.units < end;)
       if (pages.next().done) {
         this.#last = count
         return

@@ -50,7 +50,7 @@ export function* eachQueue(
   passed: (number: number) => void = () => {},
 ): Sliced {
   const { store, nextNumber } = keyspace
-  for (let location = store.order.from(0); location !== NOWHERE; ) {
+  for (let location = store.order.from(0); location !== NOWHERE;) {
     const number = store.numberOf(location)
     if (number >= nextNumber) return
     passed(number)

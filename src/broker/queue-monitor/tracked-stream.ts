@@ -87,7 +87,7 @@ export class TrackedStream {
   find(name: string): TrackedGroup | undefined {
     const { groups } = this
     let low = 0
-    for (let high = groups.length; low < high; ) {
+    for (let high = groups.length; low < high;) {
       const middle = (low + high) >>> 1
       if ((groups[middle] as TrackedGroup).name < name) low = middle + 1
       else high = middle

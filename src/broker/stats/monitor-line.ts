@@ -33,7 +33,7 @@ export function lineStart(now: Ms, database: Database, address: string): string 
 /** The arguments in quotes, without secrets. The text is ASCII. */
 export function quotedWords({ hides }: CommandInfo, argv: Argv): string {
   const words: string[] = []
-  for (let left = LINE_BYTES_MAX; left > 0 && words.length < argv.count; ) {
+  for (let left = LINE_BYTES_MAX; left > 0 && words.length < argv.count;) {
     const from = argv.from(words.length)
     const length = argv.length(words.length)
     const word = argv.buffer.latin1Slice(from, from + Math.min(length, WORD_BYTES_MAX))

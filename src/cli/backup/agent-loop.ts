@@ -86,7 +86,7 @@ export class AgentLoop {
   /** @throws only before the first round has succeeded, for what no retry can mend */
   async run(): Promise<never> {
     let catalog: Catalog | null = null
-    for (let retryMs = 0; ; ) {
+    for (let retryMs = 0; ;) {
       const began = Date.now()
       try {
         const time = await this.#round()

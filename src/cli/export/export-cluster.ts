@@ -133,7 +133,7 @@ class ClusterExport {
 
   async #read(address: string, file: RdbFileWriter, draft: DraftFile): Promise<void> {
     const { nodes } = file
-    for (let offset = 0; file.nodes === nodes; ) {
+    for (let offset = 0; file.nodes === nodes;) {
       const { kind } = await this.#ask(address, 'READ', String(offset)).catch((error: unknown) => {
         const { message } = asOperational(address, error)
         // Another attempt would come to the same block.

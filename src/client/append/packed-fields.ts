@@ -134,7 +134,7 @@ export function writeWords(writer: ProtobufWriter, entry: PackedFields): void {
   const { names } = entry
   readVarint(names.buffer, names.from)
   let name = varintEnd
-  for (let value = entry.from + 1; value < entry.to; ) {
+  for (let value = entry.from + 1; value < entry.to;) {
     name = writeWord(writer, names.buffer, name)
     value = writeWord(writer, entry.buffer, value)
   }

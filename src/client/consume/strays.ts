@@ -27,7 +27,7 @@ export async function giveBackStrays(
   if (renewed instanceof Error || renewed.leaseMs === null) return
   const known = new Set([...stream.held.ids(), ...stream.lapsing.keys(), ...stream.ending])
   try {
-    for (let from = '-'; ; ) {
+    for (let from = '-'; ;) {
       const args = ['XPENDING', stream.key, group, from, '+', PAGE, consumer]
       const rows = itemsOf(await executor.execute(args, { signal }))
       const ids = rows.map(row => String(itemsOf(row)[0]))

@@ -99,7 +99,7 @@ export async function redrive(
   const inPages = async (
     pageAt: (token: string, count: number) => Promise<Page>,
   ): Promise<void> => {
-    for (let token = ''; left() > 0; ) {
+    for (let token = ''; left() > 0;) {
       const page = await pageAt(token, Math.min(left(), REDRIVE_COUNT_MAX))
       done += page.count
       token = page.nextPageToken

@@ -17,8 +17,7 @@ type Issue = {
 }
 /** What a schema returns: either the valid value, or the faults that it has found. */
 type Verdict<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] }
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
 
 /**
  * A Standard Schema (https://standardschema.dev) that checks the data of jobs. The schemas of zod, Valibot and ArkType

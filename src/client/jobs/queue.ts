@@ -767,7 +767,7 @@ export class Queue<Data = unknown, Input = Data> {
     const request = { queue: this.name, group, pageSize: PAGE_JOBS, pageToken: '' }
     await this.#requireTenants('tenants', options)
     await this.#declare(options)
-    for (let incomplete = 0; ; ) {
+    for (let incomplete = 0; ;) {
       const page = await this.#host.calls.repeating(service.listTenants, request, options)
       incomplete = page.incomplete ? incomplete + 1 : 0
       if (incomplete >= COUNTING_CALLS_MAX)

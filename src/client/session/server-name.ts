@@ -5,9 +5,6 @@ import type { ConnectionOptions } from 'node:tls'
 import type { ChannelCredentials } from '@grpc/grpc-js'
 import { hostOf } from '../../base/loopback.ts'
 
-/** From this version on, Node.js refuses an IP address as the server name. */
-const STRICT_NODE = 25
-
 /**
  * grpc-js always sends the host as the server name, and has no option against that. So this corrects the options of
  * each connector that the credentials make for our own channel. Node.js then checks the certificate against `host`.
@@ -25,7 +22,7 @@ export function withValidServerName(
     const tls = inner.connectionOptions
     if (tls?.servername === hostOf(address))
       inner.connectionOptions = { ...tls, host, servername: isAddress ? undefined : host }
-    else if (isAddress && Number.parseInt(process.versions.node, 10) >= STRICT_NODE) {
+    else if (isAddress) {
       // Other connectors, such as those of certificate providers, hide their options. With a final dot, Node.js
       // accepts the address as a name, and still looks for it among the IP addresses of the certificate.
       connector.destroy()

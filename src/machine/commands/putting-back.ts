@@ -48,7 +48,7 @@ function itemsOf(reply: Reply): readonly Reply[] {
 /** Commands that begin with `head`, and together have all `words`. Each element has `step` of them. */
 function commandsOf(head: readonly Word[], words: readonly Word[], step: number): Argv[] {
   const commands: Argv[] = []
-  for (let from = 0; from < words.length; ) {
+  for (let from = 0; from < words.length;) {
     const end = Math.min(words.length, from + ELEMENTS_MAX * step)
     let to = from
     for (let bytes = 0; to < end && bytes < BYTES_MAX; to += step)

@@ -117,7 +117,7 @@ function writeStream(writer: Writer, stream: Stream, end: number, level: Level):
 
 function writeParts(writer: Writer, cut: Cut, end: number): void {
   try {
-    for (let last = false; !last && writer.length <= end; ) {
+    for (let last = false; !last && writer.length <= end;) {
       const at = writer.length
       writer.u32(0)
       last = cut.write(writer, PART_BYTES)

@@ -25,7 +25,7 @@ export function drawerOf(
   const fetched = new Uint8Array(BATCH)
   const fill = (): void => {
     ahead.seed(prng.state | 0)
-    for (let k = 0; k < BATCH; ) {
+    for (let k = 0; k < BATCH;) {
       const place = ahead.next() >>> (32 - bits)
       const i = ahead.below(PAGE_MEMBERS_MAX << (widths[place] as number))
       if (i >= (counts[place] as number)) continue
@@ -59,7 +59,7 @@ function indexOf(directory: readonly Page[], bits: number, size: number) {
   const firsts = new Uint32Array(directory.length)
   const counts = new Uint32Array(directory.length)
   const widths = new Uint8Array(directory.length)
-  for (let place = 0, known = 0; place < directory.length; ) {
+  for (let place = 0, known = 0; place < directory.length;) {
     const page = directory[place] as Page
     const width = bits - page.depth
     for (const end = place + (1 << width); place < end; place += 1) {

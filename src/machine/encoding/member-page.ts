@@ -129,7 +129,7 @@ export class Page {
     const { bytes, used, hasValues } = this
     const print = hash & 0xff
     const length = to - from
-    for (let at = 0; at < used; ) {
+    for (let at = 0; at < used;) {
       let size = bytes[at + 1] as number
       let body = at + 2
       if (size >= 0x80) {
@@ -267,7 +267,7 @@ export class Page {
   }
 
   each(visit: VisitMember): void {
-    for (let at = 0; at < this.used; ) at = this.visit(at, visit)
+    for (let at = 0; at < this.used;) at = this.visit(at, visit)
   }
 
   /** Length of the value of the entry at `at` if it is long, else 0. */

@@ -203,7 +203,7 @@ export class MemberTable {
     const low = new Page(Buffer.allocUnsafeSlow(room), depth, this.#epoch, page.hasValues)
     const high = new Page(Buffer.allocUnsafeSlow(room), depth, this.#epoch, page.hasValues)
     const bit = HASH_BITS - depth
-    for (let from = 0; from < page.used; ) {
+    for (let from = 0; from < page.used;) {
       const body = page.memberAt(from)
       const hash = this.#hash(page.bytes, body, body + memberBytes)
       const half = (hash >>> bit) & 1 ? high : low
@@ -253,7 +253,7 @@ export class MemberTable {
 
   /** All pages, in the order of hashes. */
   *#pages(): Generator<Page> {
-    for (let i = 0; i < this.#directory.length; ) {
+    for (let i = 0; i < this.#directory.length;) {
       const page = this.#directory[i] as Page
       yield page
       i += 2 ** (this.#bits - page.depth)
@@ -268,7 +268,7 @@ export class MemberTable {
   scan(from: number, count: number, visit: VisitMember): number {
     if (from >= TWO_32) return 0
     let hash = from
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const place = this.#place(hash)
       const page = this.#directory[place] as Page
       page.each(visit)
@@ -342,7 +342,7 @@ export class MemberTable {
     const choices: Choice[] = []
     let unseen = this.#size
     let left = count
-    for (let hash = 0; left > 0; ) {
+    for (let hash = 0; left > 0;) {
       const page = this.#directory[this.#place(hash)] as Page
       const places: number[] = []
       for (let at = 0; at < page.used; unseen -= 1) {
@@ -361,7 +361,7 @@ export class MemberTable {
 
   #draw(count: number, prng: Prng, visit: VisitMember): Choice[] {
     const choices = new Map<Page, Choice>()
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       this.#pick(prng)
       const { page, place, at } = picked
       const choice = choices.get(page) ?? { page, hash: this.#firstHash(place), places: [] }
@@ -385,7 +385,7 @@ export class MemberTable {
     }
     for (const page of this.#pages()) {
       places = []
-      for (at = 0; at < page.used; ) at = page.visit(at, note)
+      for (at = 0; at < page.used;) at = page.visit(at, note)
       if (places.length > 0) choices.push({ page, hash, places })
       hash += 2 ** (HASH_BITS - page.depth)
     }

@@ -22,7 +22,7 @@ export function readId(reader: Reader): StreamId {
 
 /** Writes the parts of `cut`, each after the number `kind`. */
 export function* partsOfCut(kind: number, cut: Cut): SnapshotParts {
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const { writer, bytesMax } = yield
     writer.u8(kind)
     isLast = cut.write(writer, bytesMax)
@@ -34,7 +34,7 @@ export function* partsOfList<T>(
   items: readonly T[],
   write: (writer: Writer, item: T) => void,
 ): SnapshotParts {
-  for (let next = 0; next < items.length; ) {
+  for (let next = 0; next < items.length;) {
     const { writer, bytesMax } = yield
     const end = writer.length + bytesMax
     writer.u8(tag)
@@ -54,7 +54,7 @@ export function readList(reader: Reader, read: () => string | null): string | nu
 export function* partsOfRows(tag: number, { chunks, width, size }: FixedRows): SnapshotParts {
   let chunk = 0
   let row = 0
-  for (let left = size; left > 0; ) {
+  for (let left = size; left > 0;) {
     const { writer, bytesMax } = yield
     const end = writer.length + bytesMax
     writer.u8(tag)

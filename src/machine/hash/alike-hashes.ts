@@ -67,7 +67,7 @@ function differencesOf(sample: HashSample, values: string): string {
   unpackSample(sample)
   const used = unpack(plain, values)
   let end = differing.writeUInt16LE(used, 0)
-  for (let at = 0, sampleAt = 0; at < used; ) {
+  for (let at = 0, sampleAt = 0; at < used;) {
     const length = readVarint(plain, at) as number
     const from = varintEnd
     const sampleLength = readVarint(sampled, sampleAt) as number
@@ -107,7 +107,7 @@ function restored(sample: HashSample, differences: string): string {
   unpackSample(sample)
   const used = unpack(differing, differences)
   let end = 0
-  for (let at = HEAD_BYTES, sampleAt = 0; at < used; ) {
+  for (let at = HEAD_BYTES, sampleAt = 0; at < used;) {
     const begin = sampleAt
     const sampleLength = readVarint(sampled, begin) as number
     const sampleFrom = varintEnd

@@ -211,7 +211,7 @@ class PackedFields {
   each(visit: VisitMember): void {
     const fields = this.#fields
     const values = this.#values
-    for (let at = HEAD_BYTES, valueAt = 0; at < fields.used; ) {
+    for (let at = HEAD_BYTES, valueAt = 0; at < fields.used;) {
       const end = fields.endOf(at)
       const valueEnd = values.endOf(valueAt)
       visit(fields.bytes, fields.bodyOf(at), end, values.bytes, values.bodyOf(valueAt), valueEnd)

@@ -84,7 +84,7 @@ export class Expiries<T> {
     const due: T[] = []
     // Heap order: no descendant of a key that is not due can be due.
     const places = [0]
-    for (let spared = 0; due.length < count && spared < SPARED_MAX; ) {
+    for (let spared = 0; due.length < count && spared < SPARED_MAX;) {
       const place = places.pop()
       if (place === undefined) break
       const item = this.#heap.at(place)

@@ -171,7 +171,7 @@ export class KeyOrder {
     for (let at = this.#find(number); at < this.#pages.length; at += 1) {
       const page = this.#pages[at] as KeyPage
       let low = 0
-      for (let high = page.length; low < high; ) {
+      for (let high = page.length; low < high;) {
         const middle = (low + high) >>> 1
         if (page.number(middle) < number) low = middle + 1
         else high = middle

@@ -213,7 +213,7 @@ const numberElement = Buffer.alloc(40)
 
 /** Whether all elements in `bytes`, which `countElements` has accepted, are as `put` writes their words. */
 export function areNormal(bytes: Buffer): boolean {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const head = bytes[at] as number
     const end = endOf(bytes, at)
     const length = wordLength(bytes, at)

@@ -29,7 +29,7 @@ export function* listParts(
   let left = 0
   for (const block of blocks) {
     let written = 0
-    for (let from = block.start; from < block.end; ) {
+    for (let from = block.start; from < block.end;) {
       if (left <= 0) {
         ;({ writer, bytesMax: left } = yield)
         writer.u8(PART_ELEMENTS)

@@ -238,7 +238,7 @@ export class List implements Value {
     let i = this.#seek(index)
     let at = this.#at
     const limit = Math.min(index + count, this.#length)
-    for (let k = index; k < limit; ) {
+    for (let k = index; k < limit;) {
       const { bytes, end } = this.#blocks[i] as ListBlock
       for (; at < end && k < limit; k += 1) {
         if (!visit(bytes, at, k)) return

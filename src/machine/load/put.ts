@@ -97,7 +97,7 @@ export class Put {
 
   /** @param bytes must never change @returns the number of keys that CLEAR has removed, or the flaw */
   apply(bytes: Buffer): number | string {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const rest = bytes.length - at - FRAME_HEAD_BYTES
       if (rest < 0 || bytes.readUInt32LE(at + 1) > rest) return 'a frame is cut short'
       const end = at + FRAME_HEAD_BYTES + bytes.readUInt32LE(at + 1)

@@ -81,7 +81,7 @@ export class ShardLoad {
     const { databases } = this.#keyspace
     if (databases.reduce((sum, { stored }) => sum + stored, 0) > BLANK_KEYS_MAX) return false
     for (const { store, states } of databases)
-      for (let at = store.order.from(0); at !== NOWHERE; ) {
+      for (let at = store.order.from(0); at !== NOWHERE;) {
         const { value, number, slot } = store.read(at)
         if (!isBlank(value) && !states.hides(slot)) return false
         at = store.order.from(number + 1)

@@ -263,7 +263,7 @@ class Flattener {
   /** Leaves out the rest of the current block, which nothing reaches. */
   #skipUnreachable(): void {
     this.#stacked = 0
-    for (let open = 0; ; ) {
+    for (let open = 0; ;) {
       const { op, from } = this.#reader.instruction()
       if (open === 0 && (op === OP.end || op === OP.else)) {
         this.#reader.at = from

@@ -95,7 +95,7 @@ export class LibraryLoader {
     lua.pushTable()
     const hidden = lua.top
     lua.pushCopy(GLOBALS)
-    for (lua.pushNil(); lua.next(); ) {
+    for (lua.pushNil(); lua.next();) {
       this.#setUnderKey(hidden)
       lua.pushNil()
       this.#setUnderKey(GLOBALS)
@@ -111,7 +111,7 @@ export class LibraryLoader {
       lua.pushNil()
       lua.setField(hidden, name)
     }
-    for (lua.pushNil(); lua.next(); ) this.#setUnderKey(GLOBALS)
+    for (lua.pushNil(); lua.next();) this.#setUnderKey(GLOBALS)
     lua.setReadOnly(GLOBALS, true)
   }
 
@@ -182,7 +182,7 @@ function spreadNamed(lua: Stack): void {
     lua.pushNil()
     lua.c.lua_insert(lua.state, 1)
   }
-  for (lua.pushNil(); lua.next(); ) {
+  for (lua.pushNil(); lua.next();) {
     if (!lua.isText(-2)) refuse(lua, `named argument key given to ${REGISTER} is not a string`)
     const key = lua.type(-2) === TYPE.string ? lua.text(-2).toLowerCase() : ''
     const [place, type, error] =

@@ -98,7 +98,7 @@ function popProtected(lua: Stack): void {
   if (lua.type(-1) === TYPE.table && !lua.isReadOnly(-1)) {
     lua.setReadOnly(-1, true)
     lua.reserve(3)
-    for (lua.pushNil(); lua.next(); ) popProtected(lua)
+    for (lua.pushNil(); lua.next();) popProtected(lua)
     if (lua.c.lua_getmetatable(lua.state, -1)) popProtected(lua)
   }
   lua.pop(1)

@@ -131,7 +131,7 @@ export class KeptReplies {
     const ofA = a.#byNumber()
     const ofB = b.#byNumber()
     let bytes = 0
-    for (let i = 0, k = 0; i < ofA.length || k < ofB.length; ) {
+    for (let i = 0, k = 0; i < ofA.length || k < ofB.length;) {
       const isOfA =
         k === ofB.length ||
         (i < ofA.length && a.#numberAt(ofA[i] as number) <= b.#numberAt(ofB[k] as number))

@@ -92,7 +92,7 @@ export class Tombstones {
   /** The tombstones must not be used in another way meanwhile. */
   *all(): Generator<readonly [TombstoneKey, Tombstone]> {
     const rows = this.#rows
-    for (rows.first(); rows.valid; )
+    for (rows.first(); rows.valid;)
       yield [{ owner: rows.wide(0), hash: rows.wide(HASH) }, this.#readHere()]
   }
 
@@ -131,7 +131,7 @@ export class Tombstones {
     const rows = this.#rows
     this.#oldest = Number.POSITIVE_INFINITY
     this.#newest = 0
-    for (rows.first(); rows.valid; ) {
+    for (rows.first(); rows.valid;) {
       const before = rows.word(MINUTE)
       const minute = change(before)
       if (minute === null) {

@@ -292,7 +292,7 @@ export type BlockSlice = IdSeries & {
 /** The `bounds` of each entry of `slice`. */
 export function boundsIn({ bytes, names, from, to }: BlockSlice): number[][] {
   const all: number[][] = []
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     readVarint(bytes, at)
     readVarint(bytes, varintEnd)
     const bounds = namedBounds(bytes, varintEnd + 1, names)

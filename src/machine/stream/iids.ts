@@ -70,7 +70,7 @@ export class Iids {
     iids.#bytes = bytes
     iids.#to = bytes.length
     iids.#count = count
-    for (let at = 0; at < bytes.length; ) at = iids.#read(at)
+    for (let at = 0; at < bytes.length;) at = iids.#read(at)
     iids.#lastMs = recordMs
     iids.#index()
     return iids

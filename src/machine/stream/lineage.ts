@@ -58,7 +58,7 @@ export function isSkipped({ skips }: Lineage, group: string, id: StreamId): bool
   const ranges = skips.size === 0 ? undefined : skips.get(group)
   if (ranges === undefined) return false
   let low = 0
-  for (let high = ranges.length; low < high; ) {
+  for (let high = ranges.length; low < high;) {
     const middle = (low + high) >>> 1
     if (compareIds((ranges[middle] as IdRange).last, id) < 0) low = middle + 1
     else high = middle

@@ -387,7 +387,7 @@ export class Rows {
   /** Adds `count` copies of the last row, under the IDs that continue its series. */
   extend(count: number): void {
     const { width } = this
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       this.last()
       const before = this.#here()
       const from = this.#position(before, 0)
@@ -502,7 +502,7 @@ export class Rows {
 
   /** Like `remove`, for `count` rows, which must exist. */
   removeMany(count: number): void {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const { from, to } = this.#here()
       const inChunk = Math.min(left, to - from - this.#rank)
       this.#removeInChunk(inChunk)

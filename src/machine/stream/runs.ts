@@ -110,7 +110,7 @@ export class Runs {
   /** The first run that may have an entry at or after `id`, or else the tail. */
   find({ ms, seq }: StreamId): number {
     let low = 0
-    for (let high = this.size - 1; low < high; ) {
+    for (let high = this.size - 1; low < high;) {
       // Most readers are in the tail, so the run before it is tried first.
       const middle = high === this.size - 1 ? high - 1 : (low + high) >>> 1
       const { limit } = this.at(middle)
@@ -264,7 +264,7 @@ export class Runs {
       for (let i = run.find(from.ms, from.seq); i < run.end; i = run.next(i)) {
         if (run instanceof StoredRun && hasOutlines(run.extent)) {
           if (!run.outline(i, visitLater)) return
-        } else for (cursor.open(run.at(i)); cursor.next(); ) if (!visitLater(cursor)) return
+        } else for (cursor.open(run.at(i)); cursor.next();) if (!visitLater(cursor)) return
       }
     }
   }
@@ -274,7 +274,7 @@ export class Runs {
     const cursor = new BlockCursor()
     let left = count
     const visitBlock = (block: Block): boolean => {
-      for (cursor.open(block); cursor.next(); ) {
+      for (cursor.open(block); cursor.next();) {
         if (isBefore(cursor.ms, cursor.seq, from.ms, from.seq)) continue
         if (isBefore(to.ms, to.seq, cursor.ms, cursor.seq)) return false
         const id = { ms: cursor.ms, seq: cursor.seq }

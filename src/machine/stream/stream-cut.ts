@@ -87,7 +87,7 @@ function* partsOf<T>(
   items: readonly T[],
   write: (writer: Writer, item: T) => void,
 ): SnapshotParts {
-  for (let next = 0; next < items.length; ) {
+  for (let next = 0; next < items.length;) {
     const { writer, bytesMax } = yield
     const end = writer.length + bytesMax
     writer.u8(kind)
@@ -225,7 +225,7 @@ export class StreamCut implements Cut, GroupGuard {
   /** The same parts as those of a stream without extents. */
   *#partsOfAll(inlined: { readonly runs: Runs; from: StreamId }): SnapshotParts {
     const blocks = inlined.runs.blocks()
-    for (let left = inlined.runs.blockCount; left > 0; ) {
+    for (let left = inlined.runs.blockCount; left > 0;) {
       const { writer, bytesMax } = yield
       const end = writer.length + bytesMax
       writer.u8(PART_BLOCKS)

@@ -86,7 +86,7 @@ function readBack<T extends object>(
   read: (reader: Reader, before: T | null) => T | string,
 ): T | null {
   let value: T | null = null
-  for (let isLast = cut === null; !isLast; ) {
+  for (let isLast = cut === null; !isLast;) {
     const writer = new Writer()
     isLast = (cut as Cut).write(writer, PART_BYTES)
     const next = read(new Reader(writer.take()), value)

@@ -126,7 +126,7 @@ export class Trimming {
     }
     const spans: number[] = []
     const cursor = new BlockCursor()
-    for (cursor.open(block); cursor.next(); ) {
+    for (cursor.open(block); cursor.next();) {
       const id = { ms: cursor.ms, seq: cursor.seq }
       if (!this.#isExcess(id)) break
       if (policy === 'drop') references.drop(id)

@@ -121,7 +121,7 @@ export class DatabaseSavepoint {
   /** Yields after each key. */
   *#steps(): Sliced {
     const [table, store, keyspace] = [this.#table, this.#store, this.#keyspace]
-    for (let at = store.order.from(this.#nextNumber); at !== NOWHERE; ) {
+    for (let at = store.order.from(this.#nextNumber); at !== NOWHERE;) {
       const record = store.get(store.keyAt(at)) as KeyRecord
       table.remove(record)
       keyspace.queues?.keys.count(record, -1)

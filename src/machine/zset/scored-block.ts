@@ -82,7 +82,7 @@ export class ScoredBlock {
   score(source: Uint8Array, from: number, to: number): number {
     const { bytes, used } = this
     const length = to - from
-    for (let at = 0; at < used; ) {
+    for (let at = 0; at < used;) {
       at = readEntry(bytes, at)
       if (at - memberFrom !== length) continue
       // Names of jobs differ at their ends.

@@ -82,7 +82,7 @@ export class ScoredOrder {
   #find(probe: Probe): void {
     const rows = this.#rows
     let low = 0
-    for (let high = rows.length - 1; low < high; ) {
+    for (let high = rows.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1
       if (isAfter(rows[middle] as Row, 0, probe)) high = middle - 1
       else low = middle
@@ -90,7 +90,7 @@ export class ScoredOrder {
     this.#r = low
     const row = this.#row
     low = 0
-    for (let high = row.blocks.length - 1; low < high; ) {
+    for (let high = row.blocks.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1
       if (isAfter(row, middle, probe)) high = middle - 1
       else low = middle
@@ -147,7 +147,7 @@ export class ScoredOrder {
   visit(first: number, count: number, isReverse: boolean, visit: VisitScored): void {
     if (count === 0) return
     let index = this.#goTo(isReverse ? first + count - 1 : first)
-    for (let left = count; ; ) {
+    for (let left = count; ;) {
       const block = this.#block
       const few = Math.min(left, isReverse ? index + 1 : block.count - index)
       block.visit(isReverse ? index + 1 - few : index, few, isReverse, visit)
@@ -241,7 +241,7 @@ export class ScoredOrder {
 
   /** Removes `count` entries from the one of rank `first` on. */
   removeRange(first: number, count: number): void {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const index = this.#goTo(first)
       const few = Math.min(left, this.#block.count - index)
       this.#removeAt(this.#block.skip(0, index), few)

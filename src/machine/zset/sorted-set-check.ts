@@ -22,7 +22,7 @@ export class SortedSetCheck {
   /** @param bytes the whole entries of the next block */
   block(bytes: Buffer, judge = this.#judge): void {
     const probe = this.#probe
-    for (let at = 0; at < bytes.length && this.flaw === null; ) {
+    for (let at = 0; at < bytes.length && this.flaw === null;) {
       const end = readEntry(bytes, at)
       const from = memberFrom
       const score = scoreOfEntry(bytes)

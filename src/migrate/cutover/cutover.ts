@@ -163,7 +163,7 @@ async function recompare(
   ids: readonly KeyId[],
   onDrift: (id: KeyId, drift: Drift) => void,
 ): Promise<Differences> {
-  for (let left = ids; ; ) {
+  for (let left = ids; ;) {
     await watch.collect()
     await watch.catchUp()
     const differences = await compareKeys(watch.sides, left, {

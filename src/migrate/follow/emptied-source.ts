@@ -43,7 +43,7 @@ export async function refuseIfEmptied(
 async function countKeys(file: RdbFile, max: number, selection: Selection): Promise<number> {
   const scanner = new RdbScanner(file)
   let count = 0
-  for (let turnAt = TURN_BYTES; count < max; ) {
+  for (let turnAt = TURN_BYTES; count < max;) {
     const item = scanner.next()
     if (item === null) break
     if (item.kind === 'key' && selection.includes(item.database) && !selection.skips(item.key))

@@ -144,7 +144,7 @@ export class Psync {
   #take(bytes: Buffer): void {
     if (this.#socket.destroyed) return
     try {
-      for (let rest: Buffer | null = bytes; rest !== null && rest.length > 0; )
+      for (let rest: Buffer | null = bytes; rest !== null && rest.length > 0;)
         rest = this.#state(rest)
       this.#host.received()
     } catch (error) {

@@ -109,7 +109,7 @@ const STREAM_OPTIONS: Readonly<Record<string, number>> = {
 
 /** A trim with `~` comes as an exact one that keeps its LIMIT, which a replica ignores. */
 const withoutLimit: Rewrite = argv => {
-  for (let i = 2; i < argv.count - 1; ) {
+  for (let i = 2; i < argv.count - 1;) {
     const word = argv.length(i) > 'NOMKSTREAM'.length ? '' : argv.upper(i)
     if (word === 'LIMIT') return [[...wordsOf(argv, 0, i), ...wordsOf(argv, i + 2)]]
     const more = STREAM_OPTIONS[word]

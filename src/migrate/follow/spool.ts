@@ -66,7 +66,7 @@ export class SpoolFile {
     this.#folder.take(bytes.length)
     const from = this.size
     this.size += bytes.length
-    for (let at = 0; at < bytes.length; )
+    for (let at = 0; at < bytes.length;)
       at += onDisk(() => writeSync(descriptor, bytes, at, bytes.length - at, from + at))
   }
 

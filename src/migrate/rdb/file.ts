@@ -92,7 +92,7 @@ export class RdbFile {
   /** @throws OperationalError */
   fill(target: Buffer, offset: number): void {
     try {
-      for (let at = 0; at < target.length; ) {
+      for (let at = 0; at < target.length;) {
         const count = readSync(this.#descriptor, target, at, target.length - at, offset + at)
         if (count === 0) throw new Error('it has become shorter while it was read')
         at += count

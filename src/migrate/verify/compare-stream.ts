@@ -116,7 +116,7 @@ async function comparePending(
 ): Promise<string | null> {
   const isDeleted = async (id: Plain | undefined): Promise<boolean> =>
     listOf(await source(['XRANGE', key, `${id}`, `${id}`])).length === 0
-  for (let from = '-'; ; ) {
+  for (let from = '-'; ;) {
     const here = listOf(await source(['XPENDING', key, group, from, '+', PENDING_PAGE])).map(listOf)
     const now = Date.now()
     const to = here.length < PENDING_PAGE ? '+' : `${here.at(-1)?.[0]}`

@@ -297,7 +297,7 @@ export class SnapshotTaker {
     const since = this.#clock.monotonic()
     const bytesMax = draft.writtenBytes + STEP_BYTES
     this.#writing = true
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const holes: Hole[] = []
       const chunk = reader.next(limits.snapshotChunkBytes, holes)
       if (chunk === null) {

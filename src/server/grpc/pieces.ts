@@ -47,7 +47,7 @@ export function inPieces(stream: Writable, liveness: ClientLiveness): Writable {
 /** Takes up to PING_BYTES from the end of `rest`. */
 function takePiece(rest: Buffer[]): Buffer[] {
   const parts: Buffer[] = []
-  for (let room = PING_BYTES; room > 0 && rest.length > 0; ) {
+  for (let room = PING_BYTES; room > 0 && rest.length > 0;) {
     const bytes = rest.pop() as Buffer
     parts.push(bytes.subarray(0, room))
     if (bytes.length > room) rest.push(bytes.subarray(room))

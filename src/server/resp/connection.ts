@@ -294,7 +294,7 @@ export class RespConnection implements SessionClient {
   #writeParts(): void {
     const parts = this.#parts
     this.#socket.cork()
-    for (let left = WRITTEN_AT_ONCE_BYTES; left > 0 && parts.length > 0; ) {
+    for (let left = WRITTEN_AT_ONCE_BYTES; left > 0 && parts.length > 0;) {
       let part = parts.pop() as Buffer
       if (part.length > left) {
         parts.push(part.subarray(left))

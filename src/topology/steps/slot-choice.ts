@@ -50,7 +50,7 @@ export function chooseSlots(
   mayMove = (from: number, to: number): boolean => from > to,
 ): Ranges {
   let chosen: Ranges = []
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const [rest, grown] = [subtract(source, chosen), [...target, ...chosen]]
     const gains = new Float64Array(4 * RESIDUES)
     for (const [partitions, weight] of WEIGHTS) {

@@ -34,7 +34,7 @@ export class Flush {
     await this.#awaitWrites()
     this.#stage = DURING
     // A node flushes the shards that it leads, and a leader may change meanwhile.
-    for (let left = keys; left.length > 0; ) {
+    for (let left = keys; left.length > 0;) {
       const leaders = new Set(await Promise.all(left.map(key => this.#cluster.leaderOf(key))))
       await Promise.all([...leaders].map(node => this.#flush(node)))
       const marks = await Promise.all(left.map(key => ask('EXISTS', `${key}:mark`)))

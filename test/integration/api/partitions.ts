@@ -20,7 +20,7 @@ const setting = async (group: string, name: string) =>
 
 async function paged(id: 'listPending' | 'listDeadLetters'): Promise<string[]> {
   const ids: string[] = []
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const { entries, next } = await api.ask(id, { params, query: { count: 2, after } })
     for (const entry of entries) ids.push('entryId' in entry ? entry.entryId : entry.id)
     if (next === null) return ids

@@ -110,7 +110,7 @@ test('a group, its consumers and its pending entries', async () => {
 test('pages of entries have each entry once, in both orders', async () => {
   for (const order of ['asc', 'desc'] as const) {
     const seen: unknown[] = []
-    for (let from: string | null | undefined; from !== null; ) {
+    for (let from: string | null | undefined; from !== null;) {
       const query = { order, count: 7, ...(from !== undefined && { from }) }
       const { entries, next } = await api.ask('listEntries', { params: { key }, query })
       seen.push(...entries.map(({ id, fields }) => [id, fields[0]?.[1]]))

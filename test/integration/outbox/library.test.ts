@@ -9,11 +9,7 @@ import { after, type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { context, SpanKind } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
-import {
-  BasicTracerProvider,
-  InMemorySpanExporter,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base'
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace'
 import pg from 'pg'
 import { z } from 'zod'
 import {
@@ -178,8 +174,8 @@ test('a row that waits for an earlier one is inserted in the context of its own 
 test('one trace runs from a web request through the outbox into a worker', LIMIT, async t => {
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable())
   const exporter = new InMemorySpanExporter()
-  const spanProcessors = [new SimpleSpanProcessor(exporter)]
-  const tracerProvider = new BasicTracerProvider({ spanProcessors })
+  const spanProcessors = [new SimpleSpanProcessor({ exporter })]
+  const tracerProvider = new TracerProvider({ spanProcessors })
   const spans = (name: string) => exporter.getFinishedSpans().filter(span => span.name === name)
   const middleware = [tracing({ tracerProvider }), setting({ tenant: 'ann' })]
   const [client, db] = await begin(t, { seeds: cluster.seeds, middleware })

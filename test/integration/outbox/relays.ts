@@ -87,7 +87,7 @@ export function drained(database: Postgres, table: string) {
 /** The fields of each entry of a stream, in their order. */
 export async function jobsIn(client: Client, key: string) {
   const jobs: Record<string, string>[] = []
-  for (let from = '-'; ; ) {
+  for (let from = '-'; ;) {
     const page = (await client.command('XRANGE', key, from, '+', 'COUNT', 2_000)) as [
       string,
       string[],

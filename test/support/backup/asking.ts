@@ -15,7 +15,7 @@ export function asking(cluster: LocalCluster): Ask {
   const connections = new Map<number, Promise<Connection>>()
   let last = cluster.respPort(1)
   return async (...words) => {
-    for (const end = performance.now() + WITHIN_MS; ; ) {
+    for (const end = performance.now() + WITHIN_MS; ;) {
       const connection = connections.get(last) ?? Connection.open(last)
       connections.set(last, connection)
       const reply = await (await connection).ask(words, WITHIN_MS)

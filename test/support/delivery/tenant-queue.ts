@@ -64,7 +64,7 @@ export class TenantQueue extends Leader {
   /** Finishes all jobs that can start now. */
   drain(group = 'workers', count = 500): Entry[] {
     const all: Entry[] = []
-    for (let idle = 0; idle < 2; ) {
+    for (let idle = 0; idle < 2;) {
       const { entriesAdded } = this.stream
       const jobs = this.take(count, group)
       idle = jobs.length === 0 && this.stream.entriesAdded === entriesAdded ? idle + 1 : 0

@@ -6,7 +6,7 @@ import type { Builder, Cut } from '../../../src/machine/encoding/part.ts'
 
 /** The parts that a cut writes, each of about `bytesMax`. */
 export function* partsOf(cut: Cut, bytesMax: number): Generator<Buffer> {
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const writer = new Writer()
     last = cut.write(writer, bytesMax)
     yield writer.take()

@@ -217,7 +217,7 @@ class World {
   variation = () => this.hasChanges && { key: this.pick([...'abcde']), isChange: this.chance(0.4) }
 
   async pass(ms, signal) {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       await turn()
       if (signal?.aborted) return
       this.now += TICK_MS
@@ -243,7 +243,7 @@ async function run(seed, hasChanges) {
   }
   let mover = start()
   const runUntil = async isDone => {
-    for (const end = world.now + 600_000; !isDone(); ) {
+    for (const end = world.now + 600_000; !isDone();) {
       assert.ok(world.now < end, 'rows wait for no reason')
       if (world.isTroubled && world.chance(0.01)) await mover.halt(world.chance(0.5))
       if (hasChanges && world.isTroubled && world.chance(0.05)) mover = start()

@@ -23,7 +23,7 @@ test('commands that are copied together make the same entry as commands that are
       const decoder = new Decoder({ take: () => true })
       const client = new Client()
       const [together, single] = [new ProposalBatch<string>(), new ProposalBatch<string>()]
-      for (let at = 0; at < input.length; ) {
+      for (let at = 0; at < input.length;) {
         const size = cut.next().value
         decoder.feed(Buffer.from(input.subarray(at, at + size)))
         at += size

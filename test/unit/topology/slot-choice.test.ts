@@ -40,7 +40,7 @@ function grown(before: SlotMap, count: number): SlotMap {
     (_, i) => before.shards.get(i + 1) ?? { ...empty, id: i + 1 },
   )
   const view = viewOf(before)
-  for (let moved = 0; ; ) {
+  for (let moved = 0; ;) {
     const map = before.with({ shards: byId(shards) })
     const command = evenSlotsStep(new Situation(map, view, NOW))?.command
     if (command?.kind !== 'REQUEST') {

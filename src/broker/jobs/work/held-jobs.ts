@@ -369,7 +369,7 @@ export class HeldJobs {
   /** Like `finish` for each of the tokens, whose jobs are done. */
   finishSeries({ pattern, first, count }: TokenSeries): boolean {
     const series = this.#series.get(pattern)
-    for (let seq = first; seq < first + count; ) {
+    for (let seq = first; seq < first + count;) {
       const taken = series?.countFrom(seq, first + count - seq) ?? 0
       const tokens = { pattern, first: seq, count: taken || 1 }
       const confirm = (): void => void this.#out().confirmedSeries.push(tokens)

@@ -36,7 +36,7 @@ type Candidate = {
 export function resliced(parts: readonly ReadPart[]): readonly ReadPart[] {
   if (parts.length < SERIES_MIN) return parts
   const all: ReadPart[] = []
-  for (let from = 0; from < parts.length; ) {
+  for (let from = 0; from < parts.length;) {
     const run = runAt(parts, from)
     const to = from + Math.max(run.length, 1)
     if (run.length >= SERIES_MIN && !needsAttempt((run[0] as Candidate).fields))

@@ -67,7 +67,7 @@ function everyValue(
   const field = names.findIndex(
     (begin, i) => i % 2 === 0 && isTextAt(name, bytes, begin, names[i + 1] as number),
   )
-  for (let at = from; field >= 0 && at < to; ) {
+  for (let at = from; field >= 0 && at < to;) {
     // The two halves of the ID and a byte for the shape come before the values.
     readVarint(bytes, at)
     readVarint(bytes, varintEnd)

@@ -79,7 +79,7 @@ function apply(
         refuse(`${shownName(group)} has no consumer ${shownName(owner)}`)
     }
     // A consumer that lives gets new entries meanwhile.
-    for (let left = rounds[0]?.remaining ?? 0; left > 0; ) {
+    for (let left = rounds[0]?.remaining ?? 0; left > 0;) {
       const next = await round()
       rounds.push(next)
       left = next.done === 0 ? 0 : Math.min(next.remaining, left - next.done)

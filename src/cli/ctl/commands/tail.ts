@@ -65,7 +65,7 @@ async function recentIds(
   count: number,
 ): Promise<{ newest: string; before: string }> {
   let newest: string | undefined
-  for (let left = count + 1, end = '+'; ; ) {
+  for (let left = count + 1, end = '+'; ;) {
     const step = Math.min(left, BACK_STEP)
     const request = { key, start: '-', end, count: BigInt(step) }
     const { entries } = await cluster.requestLeader(streams.reverseRange, request)

@@ -13,8 +13,7 @@ import { wordsOf } from '../../text/words.ts'
 
 /** Some pending entries, or all `count` of a consumer. */
 export type Chosen =
-  | { readonly ids: string[] }
-  | { readonly consumer: Bytes; readonly count: number }
+  { readonly ids: string[] } | { readonly consumer: Bytes; readonly count: number }
 
 /** Workers that go on failing could keep a remedy from ever ending. */
 const REQUESTS_MAX = 100

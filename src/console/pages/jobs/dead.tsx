@@ -113,7 +113,7 @@ export function DeadJobsOf(props: {
 
 /** Yields how many jobs each step has retried. */
 async function* byCursor(key: Bytes, group: string): AsyncIterable<number> {
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const body: { after: string } = { after }
     const { retried, next } = await call('retryDeadJobs', { key }, { query: { group }, body })
     yield retried
@@ -123,7 +123,7 @@ async function* byCursor(key: Bytes, group: string): AsyncIterable<number> {
 
 /** Older clusters have no cursor. The steps end after as many jobs as were dead, since jobs may die again. */
 async function* byCount(key: Bytes, group: string, dead: number): AsyncIterable<number> {
-  for (let left = dead; left > 0; ) {
+  for (let left = dead; left > 0;) {
     const body = { count: left }
     const { done, remaining } = await call('redriveDeadLetters', { key, group }, { body })
     yield done

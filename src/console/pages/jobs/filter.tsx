@@ -108,7 +108,7 @@ function changeAll(id: keyof typeof CHANGES, { queue, state, group, filter }: Ma
   const { verb, done, fate } = CHANGES[id]
   const inGroup = group === 'workers' ? '' : ` of the group ${shortName(group)}`
   async function* steps(): AsyncIterable<number> {
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null;) {
       const body = { state: state as Job['state'], filter }
       const step: Result<typeof id> = await call(
         id,

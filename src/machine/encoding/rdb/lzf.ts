@@ -10,7 +10,7 @@ export const LZF_RATIO_MAX = 88
 export function expandLzf(source: Buffer, length: number): Buffer | null {
   const target = Buffer.allocUnsafe(length)
   let end = 0
-  for (let at = 0; at < source.length; ) {
+  for (let at = 0; at < source.length;) {
     const control = source[at++] as number
     let count = control >> 5
     if (count === 0) {

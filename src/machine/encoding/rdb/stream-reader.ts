@@ -115,7 +115,7 @@ function copied(writer: Writer): Buffer {
 }
 
 function* partsOfCut(writer: Writer, kind: number, cut: Cut): Parts {
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     writer.u8(kind)
     isLast = cut.write(writer, PART_BYTES)
     yield copied(writer)

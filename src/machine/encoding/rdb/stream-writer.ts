@@ -30,7 +30,7 @@ export function hasDisputedWord(blocks: Iterable<Block>): boolean {
   const cursor = new BlockCursor()
   for (const block of blocks) {
     if (block.namesEnd + block.end - block.start < DISPUTED_BYTES_MIN) continue
-    for (cursor.open(block); cursor.next(); ) {
+    for (cursor.open(block); cursor.next();) {
       const bounds = cursor.bounds()
       for (let i = 0; i < bounds.length; i += 2)
         if (hasTwoEnds((bounds[i + 1] as number) - (bounds[i] as number) + LONG_HEAD_BYTES))
@@ -130,7 +130,7 @@ function packBlock(pack: ListpackWriter, block: Block): void {
   }
   pack.integer(0)
   const cursor = new BlockCursor()
-  for (cursor.open(block); cursor.next(); ) {
+  for (cursor.open(block); cursor.next();) {
     const bounds = cursor.bounds()
     const fields = bounds.length / 4
     const hasSameNames = (bounds[1] as number) <= namesEnd
@@ -164,7 +164,7 @@ function* pendingOf(group: Group, canRelease: boolean): Generator<Pending> {
   const lanes = group.management?.lanes ?? null
   const inLanes = lanes === null ? null : idsOfRows(lanes.cut())
   let next = inLanes?.next().value
-  for (pending.first(); pending.valid || next !== undefined; ) {
+  for (pending.first(); pending.valid || next !== undefined;) {
     const id = pending.valid ? pending.id() : null
     const order = next === undefined ? 1 : id === null ? -1 : compareIds(next, id)
     if (order < 0) yield { id: next as StreamId, owner: STAND_IN, time: 0, deliveries: 0 }

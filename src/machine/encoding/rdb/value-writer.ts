@@ -82,7 +82,7 @@ function* writeList(writer: RdbWriter, list: List): WriteSteps {
   writer.count(list.length)
   // Each step seeks its first element, so a long list gets fewer and longer ones.
   const step = Math.max(STEP_ELEMENTS, Math.ceil(Math.sqrt(list.length)))
-  for (let index = 0; index < list.length; ) {
+  for (let index = 0; index < list.length;) {
     let bytesLeft = step * STEP_ELEMENTS
     list.forwards(index, step, (bytes, at) => {
       const word = wordAt(bytes, at)

@@ -128,7 +128,7 @@ export function parseAccess(argv: Argv, name: 'hgetex' | 'hsetex'): AccessOption
     isOtherwise: false,
     mustExist: null,
   }
-  for (let i = 2; i < argv.count; ) {
+  for (let i = 2; i < argv.count;) {
     const next = argv.is(i, 'FIELDS')
       ? takeFields(argv, i, name, options)
       : takeOption(argv, i, name, options)

@@ -31,7 +31,7 @@ export function formatWith(original: HostFunction): HostFunction {
     const end = at + lua.length(1)
     lua.vm.charge((end - at) * COST.byte)
     const out = new Output(lua)
-    for (let index = 1; at < end; ) {
+    for (let index = 1; at < end;) {
       const byte = lua.vm.bytes[at++] as number
       if (byte !== PERCENT) out.byte(byte)
       else if (lua.vm.bytes[at] === PERCENT) out.byte(lua.vm.bytes[at++] as number)

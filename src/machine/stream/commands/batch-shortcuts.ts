@@ -77,7 +77,7 @@ class NextEntries implements Shortcut {
 
   /** Adds exactly `count` entries after the current one. */
   appendFollowing(entries: PackedEntries, count: number): void {
-    for (let left = count - this.#fillBlock(entries, count); left > 0; ) {
+    for (let left = count - this.#fillBlock(entries, count); left > 0;) {
       entries.next()
       this.appendOne(entries)
       left -= 1 + this.#fillBlock(entries, left - 1)

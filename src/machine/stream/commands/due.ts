@@ -101,7 +101,7 @@ export function foreseeStep(
   // An entry waits for all that a forecast names, and one of these commands may be refused.
   if (state.shared.extents.damaged.size > 0) return
   const argv = new Argv()
-  for (let next = start; payload[next] === STAR || payload[next] === DATABASE_MARK; ) {
+  for (let next = start; payload[next] === STAR || payload[next] === DATABASE_MARK;) {
     next = parseMarked(argv, payload, next, payload.length)
     if (next < 0) return
     if (argv.is(0, 'SLOTCAST.ARRIVE'))

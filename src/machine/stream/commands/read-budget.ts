@@ -32,7 +32,7 @@ function idLength(id: StreamId): number {
 /** The bytes of all IDs of `slice`, each as a bulk. */
 function idsBytes({ ms, seq, count }: BlockSlice): number {
   let bytes = 0
-  for (let from = seq; from < seq + count; ) {
+  for (let from = seq; from < seq + count;) {
     const digits = digitsOf(from)
     const to = Math.min(seq + count, 10 ** digits)
     bytes += (to - from) * bulkBytes(digitsOf(ms) + 1 + digits)

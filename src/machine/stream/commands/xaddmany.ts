@@ -157,7 +157,7 @@ function applyBatch(state: Keyspace, { argv, count, head }: Batch, at: ApplyCont
   // A shortcut continues the reply's current run, so it applies only after an entry that was added.
   let shortcut = null as Shortcut | null
   let made: Shortcut | null = null
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     entries.next()
     const added = shortcut?.append(entries) ?? 0
     runs.extend(added)

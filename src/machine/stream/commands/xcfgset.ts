@@ -138,7 +138,7 @@ function parseSettings(argv: Argv, level: Level): Settings | ErrorReply {
     timeout: null,
     flags: new Set(),
   }
-  for (let i = 2; i < argv.count; ) {
+  for (let i = 2; i < argv.count;) {
     const next =
       (level >= JOBS_LEVEL ? parseOfQueue(argv, i, settings, level) : null) ??
       (level >= DELIVERY_LEVEL ? parseRetention(argv, i, settings) : null) ??

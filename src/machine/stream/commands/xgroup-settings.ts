@@ -125,7 +125,7 @@ function parseChange(argv: Argv, options = OPTIONS): Change | ErrorReply {
   }
   let mark: 'PIN' | 'DEFAULTS' | null = null
   const { seen } = change
-  for (let i = resets ? FIRST_OPTION + 1 : FIRST_OPTION; i < argv.count; ) {
+  for (let i = resets ? FIRST_OPTION + 1 : FIRST_OPTION; i < argv.count;) {
     const option = argv.length(i) > ECHO_MAX ? '' : argv.upper(i)
     const names = options.get(option)
     if (names === undefined)

@@ -118,7 +118,7 @@ function shortened(text: string, bytes: number): string {
 /** How many code units of whole characters fit into `bytes` of JSON, from the start or, with -1, from the end. */
 function unitsWithin(text: string, bytes: number, step: 1 | -1): number {
   let units = 0
-  for (let left = bytes; units < text.length; ) {
+  for (let left = bytes; units < text.length;) {
     const code = text.charCodeAt(step === 1 ? units : text.length - 1 - units)
     const isPair = code >= 0xd800 && code <= 0xdfff
     left -= isPair ? 4 : unitBytes(code)

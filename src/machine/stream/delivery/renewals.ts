@@ -35,7 +35,7 @@ export class Renewals {
     const rows = this.#rows
     const startedAt = this.startedAt(group, id)
     if (rows.size > 2 * group.pending.size + STALE_ROWS_MAX) {
-      for (rows.first(); rows.valid; )
+      for (rows.first(); rows.valid;)
         if (group.pending.seek(rows.id())) rows.next()
         else rows.remove()
       group.pending.seek(id)

@@ -48,7 +48,7 @@ export class SeriesAcks {
     const { ms } = series
     const end = series.seq + series.count
     // It skips what is not pending, so its time depends on what reads have paid for.
-    for (let from = series.seq; from < end; ) {
+    for (let from = series.seq; from < end;) {
       pending.seek({ ms, seq: from })
       const next = pending.valid ? pending.id() : null
       if (next?.ms !== ms || next.seq >= end) return
@@ -138,7 +138,7 @@ export class SeriesAcks {
   #slicesOf(series: IdSeries): BlockSlice[] {
     const slices: BlockSlice[] = []
     this.#pass.end()
-    for (let done = 0; done < series.count; ) {
+    for (let done = 0; done < series.count;) {
       const slice = this.#step.stream.cursorOn(idIn(series, done))?.slice(series.count - done, 1)
       if (!slice) return []
       slices.push(slice)

@@ -188,7 +188,7 @@ export class ExtentIndex {
 
   #search(comesEarlier: (i: number) => boolean): number {
     let low = 0
-    for (let high = this.#facts.blocks; low < high; ) {
+    for (let high = this.#facts.blocks; low < high;) {
       const middle = (low + high) >>> 1
       if (comesEarlier(middle)) low = middle + 1
       else high = middle

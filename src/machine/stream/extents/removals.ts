@@ -60,7 +60,7 @@ export class Removals {
   #foreseeFirst(run: StoredRun): void {
     const { table, extent, end } = run
     const index = table.index(extent)
-    for (let i = run.head; i < end && this.#emptiesBlock(run, index, i); ) {
+    for (let i = run.head; i < end && this.#emptiesBlock(run, index, i);) {
       i = run.next(i)
       if (i < end && run.isEdited(i)) table.foreseeAlone(extent, index, i)
     }

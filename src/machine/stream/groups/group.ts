@@ -270,7 +270,7 @@ export class Group implements Referring {
       return
     }
     this.#index = null
-    for (pending.first(); pending.valid; )
+    for (pending.first(); pending.valid;)
       if (pending.word(PENDING_OWNER) === consumer.number) change(pending.id())
       else pending.next()
     if (pending.size >= INDEXED_MIN) this.#index = this.#newIndex()

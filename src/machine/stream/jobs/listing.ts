@@ -282,7 +282,7 @@ function* entriesOf(
 function* pendingOf({ group }: JobQueue, after: StreamId): Generator<JobLocation> {
   if (group === null) return
   const { pending } = group
-  for (let entryId = after; ; ) {
+  for (let entryId = after; ;) {
     if (pending.seek(entryId)) pending.next()
     if (!pending.valid) return
     entryId = pending.id()

@@ -29,7 +29,7 @@ export function removeFromFurtherGroups(step: DeliveryStep, id: StreamId): void 
   const { removed } = queueStateOf(step.stream)
   const leased = groups.managed.reduce((sum, [, { leasedCount }]) => sum + leasedCount, 0)
   if (removed.size > 2 * leased + STALE_NOTES_MAX)
-    for (removed.first(); removed.valid; )
+    for (removed.first(); removed.valid;)
       if (groups.managed.some(([, { pending }]) => pending.seek(removed.id()))) removed.next()
       else removed.remove()
   removed.place(id)

@@ -48,7 +48,7 @@ export class Retries {
   /** Forgets the retries that have no entry before them any more. @param firstId null: the stream is empty */
   dropBefore(firstId: StreamId | null): void {
     const rows = this.#rows
-    for (rows.first(); rows.valid && (firstId === null || compareIds(rows.id(), firstId) <= 0); )
+    for (rows.first(); rows.valid && (firstId === null || compareIds(rows.id(), firstId) <= 0);)
       rows.remove()
   }
 

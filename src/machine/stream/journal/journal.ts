@@ -166,7 +166,7 @@ export class Journal {
   /** Its cells, newest first. The list ends at one that is lost, or where forged cells form a circle. */
   *cells(from = this.row.newest): Generator<Cell> {
     const seen = new Set<number>()
-    for (let hash = from; hash !== 0 && !seen.has(hash); ) {
+    for (let hash = from; hash !== 0 && !seen.has(hash);) {
       seen.add(hash)
       const cell = this.cellAt(hash, true)
       if (cell === null) return

@@ -85,7 +85,7 @@ export class UnsentLetters {
   dueRoutes(now: Ms): Route[] {
     const rows = this.#rows
     const routes: Route[] = []
-    for (rows.first(); rows.valid; ) {
+    for (rows.first(); rows.valid;) {
       const { ms } = rows.id()
       // Only a forged row has a larger number.
       if (typeof ms !== 'number') break

@@ -318,7 +318,7 @@ export class Turns {
       const tenant = this.#eligible.at(place)
       if (tenant !== undefined) candidates.add(tenant)
     }
-    for (consider(0); candidates.size > 0 && tenants.length < count; ) {
+    for (consider(0); candidates.size > 0 && tenants.length < count;) {
       const tenant = candidates.at(0) as Tenant
       candidates.remove(0)
       tenants.push(tenant)

@@ -83,7 +83,7 @@ function parseFields(argv: Argv): FieldArgs | ErrorReply {
   const operations: Operation[] = []
   let overflow: Operation['overflow'] | undefined = 'WRAP'
   let length = 0
-  for (let i = 2; i < argv.count; ) {
+  for (let i = 2; i < argv.count;) {
     if (argv.is(i, 'OVERFLOW') && i + 1 < argv.count) {
       overflow = OVERFLOWS.find(name => argv.is(i + 1, name))
       if (overflow === undefined) return badOverflow

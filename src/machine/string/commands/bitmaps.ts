@@ -95,7 +95,7 @@ function findBit(bytes: Buffer, { bit, start, stop, unit }: Search): number {
   const to = unit * Math.min(length, placeOf(stop ?? -1) + 1)
   if (from >= to) return -1
   const skipped = bit === 1 ? 0 : 0xff
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const byte = bytes[at >> 3] as number
     if (byte === skipped) at = (at | 7) + 1
     else if (((byte >> (7 - (at & 7))) & 1) === bit) return at

@@ -71,7 +71,7 @@ function matchesOf(a: Buffer, b: Buffer): Match[] {
           ? length(cell - width - 1) + 1
           : Math.max(length(cell - width), length(cell - 1))
   const matches: Match[] = []
-  for (let i = a.length, j = b.length; i > 0 && j > 0; ) {
+  for (let i = a.length, j = b.length; i > 0 && j > 0;) {
     if (a[i - 1] !== b[j - 1]) {
       if (length((i - 1) * width + j) > length(i * width + j - 1)) i -= 1
       else j -= 1

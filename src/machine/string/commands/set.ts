@@ -102,7 +102,7 @@ function parseSet(argv: Argv): SetArgs | ErrorReply {
   args.returnsOld = false
   args.keepsExpiry = false
   args.lifetime = null
-  for (let i = FIRST_OPTION; i < argv.count; ) {
+  for (let i = FIRST_OPTION; i < argv.count;) {
     const words = parseOption(argv, i)
     if (words === 0) return syntaxError
     i += words

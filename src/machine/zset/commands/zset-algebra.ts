@@ -101,7 +101,7 @@ function parseOptions(
     withScores: false,
     limit: 0,
   }
-  for (let i = first; i < argv.count; ) {
+  for (let i = first; i < argv.count;) {
     let words: number | ErrorReply = syntaxError
     if (use === '' && argv.is(i, 'WITHSCORES')) {
       options.withScores = true

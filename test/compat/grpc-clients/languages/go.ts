@@ -25,7 +25,7 @@ const HOME = join(tmpdir(), `slotcast-go-${userInfo().uid}`)
 export const GO_CLIENT = join(import.meta.dirname, '../../../../clients/go')
 const EXAMPLE = `${directory('go')}main.go`
 /** Its version is that of the library's OpenTelemetry. The latest one could ask for another gRPC, or a newer Go. */
-const OTLP_EXPORTER = 'go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp@v1.45.0'
+const OTLP_EXPORTER = 'go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp@v1.48.0'
 
 export const PGX = 'github.com/jackc/pgx/v5@v5.14.1'
 

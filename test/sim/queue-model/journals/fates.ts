@@ -11,7 +11,7 @@ const SKEW_MS = 10
 
 /** The end of the first time without faults and jumps that follows `at` and is long enough. */
 export function settledAt({ faults, jumps }: Timeline, at: number): number {
-  for (let begin = at; ; ) {
+  for (let begin = at; ;) {
     const span = { begin, end: begin + SETTLE_MS }
     const next = [...faults, ...jumps].find(each => each.end > begin && overlaps(each, span))
     if (next === undefined || begin === Infinity) return span.end

@@ -27,7 +27,7 @@ function begin(rig: Rig, id = 'x'): unknown {
 function fileOf(rig: Rig): { text: string; keys: number } {
   const file = new RdbFileWriter(11)
   const pieces: Buffer[] = []
-  for (let offset = 0; file.nodes === 0; ) {
+  for (let offset = 0; file.nodes === 0;) {
     const reply = rig.client().ask('SLOTCAST', 'EXPORT', 'READ', 'x', String(offset))
     assert.equal(reply.kind, 'bulk')
     offset += reply.bytes.length

@@ -103,7 +103,7 @@ test('pages in every order have each key once', () => {
   } as const
   for (const [sort, field] of Object.entries(fields)) {
     const found: Queue[] = []
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null;) {
       const page = rig.queues(`SORT ${sort} COUNT 6 ${after}`)
       assert.deepEqual([page.total, page.queues.length], [60, 6])
       for (const queue of page.queues) found.push(queue)

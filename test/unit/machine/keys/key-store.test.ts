@@ -38,7 +38,7 @@ function written(): string {
 
 /** All that a command can see of a value. */
 function describe(value: Value): string {
-  for (const cut = value.cut(); !cut.write(writer, ALL); );
+  for (const cut = value.cut(); !cut.write(writer, ALL););
   return `${value.type} ${value.encoding} ${value.memoryBytes(0)} ${written()}`
 }
 

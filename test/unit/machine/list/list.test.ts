@@ -32,7 +32,7 @@ function wordsBackwards(list: List): string[] {
 
 function partsOf(cut: Cut, bytesMax: number): Buffer[] {
   const parts: Buffer[] = []
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const writer = new Writer()
     last = cut.write(writer, bytesMax)
     parts.push(writer.take())

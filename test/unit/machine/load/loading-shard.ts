@@ -38,7 +38,7 @@ export function storedOf(value: Value | null, partBytes = 256, isSent = false): 
   const cut = value.cut()
   if (isSent) cut.inline?.()
   const parts: Buffer[] = []
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const writer = new Writer()
     isLast = cut.write(writer, partBytes)
     parts.push(writer.take())

@@ -12,7 +12,7 @@ import type { StreamId } from '../../../../src/machine/stream/stream-id.ts'
 function parts(idempotence: Idempotence, bytesMax: number): Buffer[] {
   const cut = idempotence.cut()
   const out: Buffer[] = []
-  for (let done = false; !done; ) {
+  for (let done = false; !done;) {
     const writer = new Writer()
     done = cut.write(writer, bytesMax)
     out.push(writer.take())

@@ -18,7 +18,7 @@ const nobody = { closed: false, answer: () => {}, fail: () => {} }
 
 function partsOf(cut: Cut, bytesMax: number): string[] {
   const parts: string[] = []
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const writer = new Writer()
     isLast = cut.write(writer, bytesMax)
     parts.push(Buffer.from(writer.take()).toString('hex'))

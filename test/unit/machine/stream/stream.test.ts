@@ -60,7 +60,7 @@ function parts(stream: Stream, bytesMax = 1 << 16): Buffer[] {
 
 function cutParts(cut: { write(writer: Writer, bytesMax: number): boolean }, bytesMax: number) {
   const found: Buffer[] = []
-  for (let done = false; !done; ) {
+  for (let done = false; !done;) {
     const writer = new Writer()
     done = cut.write(writer, bytesMax)
     found.push(writer.take())

@@ -28,7 +28,7 @@ function entriesOf(set: SortedSet, first = 0, count = set.size, isReverse = fals
 
 function partsOf(cut: Cut): Buffer[] {
   const parts: Buffer[] = []
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const writer = new Writer()
     isLast = cut.write(writer, PART_BYTES)
     parts.push(writer.take())
@@ -55,7 +55,7 @@ class Rig {
   /** Number of entries of the model for which `isLow` holds. They must be its first ones. */
   countOf(isLow: (entry: Entry) => boolean): number {
     let low = 0
-    for (let high = this.model.length; low < high; ) {
+    for (let high = this.model.length; low < high;) {
       const middle = (low + high) >> 1
       if (isLow(this.model[middle] as Entry)) low = middle + 1
       else high = middle

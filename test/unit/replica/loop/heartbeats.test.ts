@@ -187,7 +187,7 @@ function asleep(): { readonly rig: Pair; readonly replica: Replica<Reply> } {
   const raft = { ...OPTIONS.raft, electionTicks: ELECTION_TICKS }
   const replica = rig.add(1, [1, 2], { ...OPTIONS, raft })
   for (let ms = 0; ms < 5 * ELECTION_TICKS * TICK_MS; ms += 1) rig.hear(BEAT)
-  for (const { turns } = rig; rig.turns === turns; ) rig.hear(BEAT)
+  for (const { turns } = rig; rig.turns === turns;) rig.hear(BEAT)
   rig.take(2)
   return { rig, replica }
 }

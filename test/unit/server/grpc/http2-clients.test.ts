@@ -371,7 +371,7 @@ test('any number of cancelled calls ends only those calls', async () => {
   const session = dial()
   const answered = await bystander(session)
   const before = broker.asked.length
-  for (let begun = 0; begun < MANY; ) {
+  for (let begun = 0; begun < MANY;) {
     const calls = Array.from({ length: STREAMS_MAX / 4 }, () => begin(session, GET).end(REQUEST))
     begun += calls.length
     while (broker.asked.length < before + begun) {

@@ -214,7 +214,7 @@ export class HashRows {
    */
   compact(from: number, floor: number, rowsMax: number): number {
     let hash = from
-    for (let left = rowsMax; left > 0 && hash < HASH_END; ) {
+    for (let left = rowsMax; left > 0 && hash < HASH_END;) {
       const place = this.#placeOf(hash)
       const { first, starts, size } = this.#buckets[place] as Bucket
       this.#merge(place, floor)
@@ -278,7 +278,7 @@ export class HashRows {
     for (let bucket = buckets.pop(); bucket !== undefined; bucket = buckets.pop()) {
       writeBucket(tag, (yield).writer, bucket)
       const { rows } = bucket
-      for (let at = 0; at < rows.byteLength; ) {
+      for (let at = 0; at < rows.byteLength;) {
         const { writer, bytesMax } = yield
         const length = Math.min(bytesMax, rows.byteLength - at)
         writer.u8(tag)

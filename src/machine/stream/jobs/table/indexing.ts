@@ -26,7 +26,7 @@ export function indexRecords(index: JobIndex, runs: Runs, after: StreamId, seed:
   const cursor = new BlockCursor()
   forgetBlock()
   for (let i = tail.find(after.ms, after.seq); i < tail.end; i += 1)
-    for (cursor.open(tail.at(i)); cursor.next(); ) {
+    for (cursor.open(tail.at(i)); cursor.next();) {
       const { ms, seq } = cursor
       if (!isBefore(after.ms, after.seq, ms, seq)) continue
       const record = recordAt(cursor)

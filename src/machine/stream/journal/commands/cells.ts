@@ -115,7 +115,7 @@ function batchOf<T>(
 
 function parseParked(argv: Argv): Batch<Parked> | ErrorReply {
   const jobs: Parked[] = []
-  for (let [i, left] = [FIRST_JOB_WORD, BATCH_MAX]; i < argv.count; ) {
+  for (let [i, left] = [FIRST_JOB_WORD, BATCH_MAX]; i < argv.count;) {
     const count = i + 2 < argv.count ? Number(parseInteger(argv, i + 2) ?? 0) : 0
     left -= count
     if (count < 1 || left < 0 || i + 3 + count > argv.count) return badJobs

@@ -1,6 +1,6 @@
 module example.com/slotcast/test/frameworks/redis-exporter
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/oliver006/redis_exporter
 

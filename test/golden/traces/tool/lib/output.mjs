@@ -256,7 +256,7 @@ function parseReady(lines, i, header) {
     readStates: [],
   }
   let into = null // the list that entry lines go to
-  for (; i < lines.length; ) {
+  for (; i < lines.length;) {
     const line = lines[i]
     let m
     if ((m = /^Lead:(\d+) State:State(\w+)$/.exec(line))) {
@@ -336,7 +336,7 @@ function parseLines(lines) {
       i = r.next
     } else if (line === 'Responses:') {
       const msgs = []
-      for (i++; i < lines.length && MESSAGE_START.test(lines[i]); ) {
+      for (i++; i < lines.length && MESSAGE_START.test(lines[i]);) {
         const r = messageAt(lines, i)
         msgs.push(r.msg)
         i = r.next

@@ -14,7 +14,7 @@ import { built as builtFrom } from '../../built.ts'
 
 function parts(cut: Cut, bytesMax: number): Buffer[] {
   const out: Buffer[] = []
-  for (let done = false; !done; ) {
+  for (let done = false; !done;) {
     const writer = new Writer()
     done = cut.write(writer, bytesMax)
     out.push(writer.take())

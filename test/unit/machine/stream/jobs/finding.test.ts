@@ -77,7 +77,7 @@ class Queue extends TableQueue {
   /** Once they are counted. */
   tenants(options = '', count = 1_000) {
     const all = []
-    for (let cursor = '', steps = 0; cursor !== '0'; ) {
+    for (let cursor = '', steps = 0; cursor !== '0';) {
       const [next, page, isComplete] = this.run(`XJOB TENANTS q ${cursor || 0} ${count} ${options}`)
       assert.ok(++steps < 1_000, 'the counting ends')
       if (isComplete === 0) continue

@@ -38,7 +38,7 @@ class Queue extends Leader {
   /** Runs all that the group gets. @returns the jobs in their order */
   work(dying = '', group = 'workers'): string {
     let ran = ''
-    for (let empty = 0; empty < 2; ) {
+    for (let empty = 0; empty < 2;) {
       const [job] = deliveredOf(this.run(`XREADGROUP GROUP ${group} w COUNT 1 STREAMS q >`))
       empty = job === undefined ? empty + 1 : 0
       if (job === undefined) continue

@@ -9,7 +9,7 @@ import { useSmallTables } from '../../../../../support/small-tables.ts'
 
 function reread(rows) {
   const [cut, copy] = [cutOf(rows.fork().parts(7)), new HashRows()]
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const writer = new Writer()
     isLast = cut.write(writer, 1_001)
     const reader = new Reader(writer.take())
@@ -58,7 +58,7 @@ for (const [name, isSmall, hashes] of [
       if (random.chance(0.5)) rows = reread(rows)
       check(rows, model, floor)
     }
-    for (let from = 0; from < HASH_END; ) from = rows.compact(from, floor, 5_000)
+    for (let from = 0; from < HASH_END;) from = rows.compact(from, floor, 5_000)
     check(rows, model, floor)
     assert.equal(rows.size, [...model.values()].flat().filter(number => number >= floor).length)
   })
