@@ -7,6 +7,7 @@ import { runInNewContext } from 'node:vm'
 import type { ProcessPort } from '../base/process.ts'
 import { dataBytesOf, ENGINE_FLAGS, heapLimit, IS_TESTED_V8 } from '../config/memory-plan.ts'
 import { trimAllocator } from './allocator.ts'
+import { MarkingWatch } from './marking-watch.ts'
 
 const US_PER_SECOND = 1e6
 
@@ -57,8 +58,12 @@ function collectSoon(done: () => void): void {
 export function makeProcessPort(memoryBytes: number): ProcessPort {
   // After `setMissingFlags`, only a new context has it.
   const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
+  const watch = new MarkingWatch()
   // Dead buffers count as used until the next collection of any kind begins.
-  const freeBuffers = (): void => gc({ type: 'minor' })
+  const freeBuffers = (): void => {
+    // V8 would finish the marking at once, which blocks for half a second with six million objects.
+    if (!watch.isMarking) gc({ type: 'minor' })
+  }
   let growthPercent = 0
   const asleep = new Int32Array(new SharedArrayBuffer(4))
   return {

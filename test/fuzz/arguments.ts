@@ -3,7 +3,7 @@
 // Some words are placeholders for data from the state, which `filled` inserts when the command runs: `@n` is the
 // nth ID that the command's stream has or that is pending in it, `%key` is the dump of that key.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { isError } from '../../src/machine/command.ts'

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LEVELS } from '../../src/base/level.ts'
 import { dump } from '../../src/machine/encoding/dump.ts'
 import type { Machine } from '../../src/machine/machine.ts'

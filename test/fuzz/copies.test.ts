@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LEVELS } from '../../src/base/level.ts'
 import type { Value } from '../../src/machine/keys/value.ts'
 import { IS_FULL } from '../support/full.ts'

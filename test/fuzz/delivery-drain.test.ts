@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { compareIds } from '../../src/machine/stream/stream-id.ts'
 import { Prng } from '../sim/prng.ts'
 import { deliveredOf, fieldOf, itemsOf, mapOf } from '../support/delivery/answers.ts'

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { LEVELS } from '../../src/base/level.ts'
 import { dump, isDump } from '../../src/machine/encoding/dump.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Wait } from '../../src/base/wait.ts'
 import type { FrameWriter } from '../../src/load/frame-writer.ts'
 import type { ValueType } from '../../src/machine/keys/value.ts'

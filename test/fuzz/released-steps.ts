@@ -1,6 +1,6 @@
 // Seeded random entries for the log of a released build: all that its clients and its leader can propose.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Watched } from '../../src/base/transaction.ts'
 import { Prng } from '../sim/prng.ts'
 import { shaOf } from '../support/scripts.ts'

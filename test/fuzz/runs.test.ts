@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import type { Wait } from '../../src/base/wait.ts'
 import { Machine } from '../../src/machine/machine.ts'

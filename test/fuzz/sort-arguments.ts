@@ -1,6 +1,6 @@
 // The arguments of random SORT commands and commands on parts of strings, by the command's name.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { keyOf, maybe, words } from './words.ts'
 
 const string = keyOf('x', 'y')

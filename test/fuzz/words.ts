@@ -1,6 +1,6 @@
 // The keys of random commands, and the ways to put their words together.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 export type ArgvBuilder = readonly string[]
 type Part = string | fc.Arbitrary<string | ArgvBuilder>

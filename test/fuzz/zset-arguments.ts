@@ -1,6 +1,6 @@
 // The arguments of random commands on sorted sets, by the command's name.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { counted, keyOf, maybe, some, words } from './words.ts'
 
 const zset = keyOf('z')

@@ -4,7 +4,7 @@
 // SLOTCAST_ANY_SECONDS says how long, SLOTCAST_SEED with which commands.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { type ArgvBuilder, reads, writes } from '../fuzz/arguments.ts'

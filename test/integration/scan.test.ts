@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { Connection, listOf, textOf } from '../chaos/connection.ts'
 import { IS_FULL } from '../support/full.ts'

@@ -1,7 +1,7 @@
 // Any command of the whole table, well-formed and not, on keys of its own. What it is
 // answered proves nothing; that all replicas stay equal is what the invariants watch.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { slotOf } from '../../src/base/slot.ts'
 import { isError } from '../../src/machine/command.ts'

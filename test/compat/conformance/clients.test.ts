@@ -4,7 +4,7 @@
 // SLOTCAST_WAITING_SCRIPTS says how many, SLOTCAST_SEED which.
 
 import { suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { IS_FULL } from '../../support/full.ts'
 import { Duel } from './duel.ts'
 import { withPair } from './pair.ts'

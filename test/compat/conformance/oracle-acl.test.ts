@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { aclDenial, dryRunText } from '../../../src/broker/acl/denial.ts'
 import { changed } from '../../../src/broker/acl/rules.ts'

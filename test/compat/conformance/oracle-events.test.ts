@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { repeats } from '../../support/full.ts'
 import { MachineTarget } from './machine-target.ts'

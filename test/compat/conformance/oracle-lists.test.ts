@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MachineTarget } from './machine-target.ts'
 import { onLists, type Said, withWaiting } from './random-lists.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Glob } from '../../../src/machine/glob.ts'
 import { RespServer } from '../../../src/server/resp/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'

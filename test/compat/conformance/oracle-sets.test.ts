@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { repeats } from '../../support/full.ts'

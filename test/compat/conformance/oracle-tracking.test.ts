@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { LEVELS } from '../../../src/base/level.ts'
 import { bothOf } from '../../../src/broker/pubsub/both-listeners.ts'

@@ -1,6 +1,6 @@
 // Random commands on few streams, groups, consumers and IDs, so that they meet.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 type ArgvBuilder = readonly string[]
 

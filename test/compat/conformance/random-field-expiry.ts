@@ -1,6 +1,6 @@
 // Random commands on the expiries of hash fields. Their times are long past or far ahead, so no clock matters.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 /** `x` is a string. */

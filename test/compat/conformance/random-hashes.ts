@@ -1,6 +1,6 @@
 // Random commands on a few hashes and a string.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 /** `x` is a string. */

@@ -1,6 +1,6 @@
 // Random commands on few keys of any type: strings, counters, expiry, names. They meet, and err.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 type ArgvBuilder = readonly string[]

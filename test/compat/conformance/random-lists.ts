@@ -1,6 +1,6 @@
 // Random commands on few lists, some of them on connections that wait.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 type ArgvBuilder = readonly string[]

@@ -4,7 +4,7 @@
 // Only what every server must answer alike: no figures, no times, nothing that came
 // after 7.0.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 type ArgvBuilder = readonly string[]

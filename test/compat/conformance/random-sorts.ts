@@ -1,6 +1,6 @@
 // Random SORT commands, and random commands on parts of strings.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 const element = fc.oneof(

@@ -1,6 +1,6 @@
 // Random scripts of a few clients with transactions and watches on few keys, so that they meet.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 export type Step = { readonly connection: number; readonly args: readonly string[] }
 

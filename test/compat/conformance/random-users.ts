@@ -2,7 +2,7 @@
 //
 // DRYRUN runs nothing, so the arguments only have to be as many as the command takes.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 type ArgvBuilder = readonly string[]
 

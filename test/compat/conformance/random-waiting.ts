@@ -6,7 +6,7 @@
 // wait of a group's reader when the stream is replaced, where later ones look at the new
 // stream first.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 type ArgvBuilder = readonly string[]

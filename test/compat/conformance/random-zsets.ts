@@ -1,6 +1,6 @@
 // Random commands on a few sorted sets, a set and a string.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { command, maybe } from './random-commands.ts'
 
 /** `s` is a set and `x` a string. All scores of `lex` are equal, so that its lexicographical ranges are defined. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { repeats } from '../../support/full.ts'
 import { BrokerTarget } from './broker-target.ts'
 import { ENDING, type Step, transactionScripts } from './random-transactions.ts'

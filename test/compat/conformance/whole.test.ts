@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict'
 import { suite, test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { IS_FULL } from '../../support/full.ts'
 import { isRefusedOtherwise } from './differences.ts'
 import { type Pair, withPair } from './pair.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { doubleOfText, doubleText } from '../../../src/base/double-text.ts'
 
 test('doubles are printed as Redis 8.0 prints them', () => {

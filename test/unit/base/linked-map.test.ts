@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LinkedMap } from '../../../src/base/linked-map.ts'
 
 test('it equals a Map whose entries are ordered by their last insertion', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { limits } from '../../../src/base/limits.ts'
 import {

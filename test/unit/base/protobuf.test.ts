@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ProtobufError, ProtobufReader } from '../../../src/base/protobuf-reader.ts'
 import { ProtobufWriter } from '../../../src/base/protobuf-writer.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import calculateSlot from 'cluster-key-slot'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { slotOf } from '../../../src/base/slot.ts'
 
 // Of `{}}` cluster-key-slot hashes the second brace; Redis (keyHashSlot) and we hash the whole key.

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { slotOf } from '../../../src/base/slot.ts'
 import { slotOfKey } from '../../../src/client/key-slot.ts'
 import { Call, NO_SLOT, type Word } from '../../../src/client/session/call.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Call, NO_SLOT, type Word } from '../../../src/client/session/call.ts'
 import { FrameReader } from '../../../src/client/session/frame-reader.ts'
 import { FrameWriter } from '../../../src/client/session/frame-writer.ts'

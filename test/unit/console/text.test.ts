@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { isUtf8 } from 'node:buffer'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { segmentOf } from '../../../src/api/address.ts'
 import { hexDump, nameOf, short, visible } from '../../../src/console/text/bytes.ts'
 import * as format from '../../../src/console/text/format.ts'

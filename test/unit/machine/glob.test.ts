@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Glob, readGlob } from '../../../src/machine/glob.ts'
 
 function globMatch(pattern: string, text: string, ignoresCase = false): boolean {

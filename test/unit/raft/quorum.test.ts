@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { committedIndex, voteResult } from '../../../src/raft/quorum.ts'
 
 const RUNS = { numRuns: 2000, seed: 20_26 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../src/base/argv.ts'
 import { ProposalBatch } from '../../../src/replica/batch.ts'
 import { COMMAND, Decoder } from '../../../src/server/resp/decoder.ts'
@@ -10,11 +10,13 @@ import { Client } from './client.ts'
 
 const PRODUCER = { id: 'pro', epoch: 2, sequence: 7 }
 const commands = fc.array(fc.string({ maxLength: 40 }), { minLength: 1, maxLength: 80 })
+const ENDLESS = { minLength: Number.POSITIVE_INFINITY }
 /** What happens to a command: it is added, skipped as a read is, or added with a mark. */
-const roads = fc.infiniteStream(
+const roads = fc.iterator(
   fc.constantFrom('add', 'add', 'add', 'skip', 'producer', 'again', 'other'),
+  ENDLESS,
 )
-const cuts = fc.infiniteStream(fc.integer({ min: 1, max: 200 }))
+const cuts = fc.iterator(fc.integer({ min: 1, max: 200 }), ENDLESS)
 
 test('commands that are copied together make the same entry as commands that are copied one by one', () => {
   fc.assert(

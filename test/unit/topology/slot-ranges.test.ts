@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { SlotRange } from '../../../src/topology/slot-map.ts'
 import { firstSlots, intersect, normalise, subtract } from '../../../src/topology/slot-ranges.ts'
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ProtobufError } from '../../../../src/base/protobuf-reader.ts'
 import { decodeReply, encodeReply } from '../../../../src/broker/forwarding/reply-codec.ts'
 import { ForwardedReply } from '../../../../src/gen/slotcast/peer/v1/peer.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MatchTime } from '../../../../src/broker/pubsub/match-time.ts'
 import { PatternIndex } from '../../../../src/broker/pubsub/pattern-index.ts'
 import { Glob } from '../../../../src/machine/glob.ts'

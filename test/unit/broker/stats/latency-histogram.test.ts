@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { LatencyHistogram } from '../../../../src/broker/stats/latency-histogram.ts'
 
 test('a percentile is at least the value and at most a sixteenth above it', () =>

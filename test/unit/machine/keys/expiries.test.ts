@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { NO_PLACE } from '../../../../src/machine/heap.ts'
 import { Expiries, type Expiring } from '../../../../src/machine/keys/expiries.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { KeptReplies } from '../../../../src/machine/producers/kept-replies.ts'
 import { bulk, type Reply } from '../../../../src/machine/replies/reply.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { VisitMember } from '../../../../src/machine/encoding/member-page.ts'
 import type { Cut } from '../../../../src/machine/encoding/part.ts'
 import { Prng } from '../../../../src/machine/prng.ts'

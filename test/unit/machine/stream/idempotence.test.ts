@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Argv } from '../../../../src/base/argv.ts'
 import { Reader, Writer } from '../../../../src/base/bytes.ts'
 import { hashFields } from '../../../../src/machine/stream/field-hash.ts'

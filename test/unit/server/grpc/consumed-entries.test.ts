@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ProtobufWriter } from '../../../../src/base/protobuf-writer.ts'
 import { ConsumeResponse } from '../../../../src/gen/slotcast/v1/consume.ts'
 import { array, integer, NULL_ARRAY } from '../../../../src/machine/replies/reply.ts'

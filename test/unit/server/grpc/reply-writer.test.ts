@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { clientErrorOf } from '../../../../src/base/errors.ts'
 import { ProtobufWriter } from '../../../../src/base/protobuf-writer.ts'
 import { ExecuteResponse } from '../../../../src/gen/slotcast/v1/command_service.ts'

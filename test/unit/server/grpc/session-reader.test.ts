@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { limits } from '../../../../src/base/limits.ts'
 import { ProtobufError } from '../../../../src/base/protobuf-reader.ts'
 import { SessionRequest } from '../../../../src/gen/slotcast/v1/command_service.ts'

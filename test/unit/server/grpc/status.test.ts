@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { status as codes } from '@grpc/grpc-js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { clientErrorOf, ERROR_TABLE } from '../../../../src/base/errors.ts'
 import { ErrorInfo, RetryInfo } from '../../../../src/gen/google/rpc/error_details.ts'
 import { Status } from '../../../../src/gen/google/rpc/status.ts'

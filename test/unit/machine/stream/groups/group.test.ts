@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Writer } from '../../../../../src/base/bytes.ts'
 import type { Cut } from '../../../../../src/machine/encoding/part.ts'
 import { type Consumer, Group } from '../../../../../src/machine/stream/groups/group.ts'
