@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
+import type * as fc from 'fast-check'
 import { LEVELS } from '../../src/base/level.ts'
 import { dump } from '../../src/machine/encoding/dump.ts'
 import type { Machine } from '../../src/machine/machine.ts'
@@ -16,6 +16,7 @@ import { Prng } from '../sim/prng.ts'
 import { IS_FULL } from '../support/full.ts'
 import { StoredMachine } from '../support/memory-extents.ts'
 import { packed } from '../support/packed-entries.ts'
+import { sample } from '../support/sample.ts'
 import { useSmallTables } from '../support/small-tables.ts'
 import {
   entryAt,
@@ -92,11 +93,11 @@ function compare(r: Runner, batch: Batch): string {
 
 test('a batch gives the entries, records, events and replies of its XADDs', () => {
   const seed = Number(SLOTCAST_SEED)
-  const others = fc.sample(writes, { seed, numRuns: 1500 }).filter(([name]) => /^x|^del/.test(name))
+  const others = sample(writes, { seed, numRuns: 1500 }).filter(([name]) => /^x|^del/.test(name))
   const random = new Prng(`batches ${seed}`)
   const kinds = new Set<string>()
   let r = new Runner(LEVELS.max)
-  for (const [i, batch] of fc.sample(batches, { seed, numRuns: LOGS * BATCHES_A_LOG }).entries()) {
+  for (const [i, batch] of sample(batches, { seed, numRuns: LOGS * BATCHES_A_LOG }).entries()) {
     if (i % BATCHES_A_LOG === 0) r = new Runner(LEVELS.max)
     for (let left = random.below(4); left > 0; left -= 1) {
       r.now += random.below(10)

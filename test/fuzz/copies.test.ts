@@ -35,8 +35,8 @@ function become(to: Runner, from: Runner): void {
 
 const history = fc.array(writes, { minLength: 30, maxLength: 100, size: 'max' })
 
-test('a copy equals its original, and both change independently', () => {
-  fc.assert(
+test('a copy equals its original, and both change independently', async () => {
+  await fc.assert(
     fc.property(history, history, history, fc.boolean(), (before, here, there, isCut) => {
       // A snapshot makes a value copy what it changes, so equal ones are taken where that must not be.
       const still = new Runner(LEVELS.max)

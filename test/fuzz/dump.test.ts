@@ -119,9 +119,9 @@ function changed(dump: Buffer, changes: readonly Change[]): Buffer {
 const history = fc.array(writes, { minLength: 40, maxLength: 120, size: 'max' })
 const runs = { seed: 17, numRuns: Number(SLOTCAST_DUMPS), endOnFailure: true }
 
-test('a value restored from its dump is equal', () => {
+test('a value restored from its dump is equal', async () => {
   const types = new Set<unknown>()
-  fc.assert(
+  await fc.assert(
     fc.property(history, all => {
       const r = new Runner(LEVELS.max)
       // RESTORE replaces the name of a dead-letter stream, which the user may have no right to write.
@@ -149,9 +149,9 @@ test('a value restored from its dump is equal', () => {
   assert.equal(types.size, VALUE_TYPES.length)
 })
 
-test('a forged dump is refused, or makes a consistent value', () => {
+test('a forged dump is refused, or makes a consistent value', async () => {
   const answers = new Map<string, number>()
-  fc.assert(
+  await fc.assert(
     fc.property(
       history,
       fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), {

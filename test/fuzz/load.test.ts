@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
 import type { Wait } from '../../src/base/wait.ts'
 import type { FrameWriter } from '../../src/load/frame-writer.ts'
 import type { ValueType } from '../../src/machine/keys/value.ts'
@@ -10,6 +9,7 @@ import { IF_EXISTS, KEY_KINDS, typeOfParts } from '../../src/machine/load/frames
 import type { Reply } from '../../src/machine/replies/reply.ts'
 import { Prng } from '../sim/prng.ts'
 import { repeats } from '../support/full.ts'
+import { sample } from '../support/sample.ts'
 import { framesOf, LoadingShard, storedKey, storedOf } from '../unit/machine/load/loading-shard.ts'
 import { samples } from '../unit/machine/load/samples.ts'
 import { recordsOf, restored, snapshotBytes } from '../unit/machine/run.ts'
@@ -72,7 +72,7 @@ function damaged(bytes: Buffer, random: Prng): Buffer {
 /** @returns how many PUTs were applied, and how many were flawed */
 function check(log: number): readonly [number, number] {
   const random = new Prng(`${SLOTCAST_SEED}/${log}`)
-  const commands = fc.sample(writes, { seed: random.below(2 ** 31), numRuns: STEPS })
+  const commands = sample(writes, { seed: random.below(2 ** 31), numRuns: STEPS })
   const shard = new Pair()
   const isExclusive = log % 4 === 0
   let queue: ReturnType<typeof keyFrames> = []

@@ -86,8 +86,8 @@ const command: fc.Arbitrary<Word[]> = fc
   .tuple(fc.constantFrom(...names), fc.array(word, { maxLength: 9 }))
   .map(([name, words]) => [...name, ...words])
 
-test('any arguments get a reply, and the replicas stay equal', () => {
-  fc.assert(
+test('any arguments get a reply, and the replicas stay equal', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 60 }), commands => {
       const leader = new Machine()
       const follower = new Machine()

@@ -1,8 +1,8 @@
 // Seeded random entries for the log of a released build: all that its clients and its leader can propose.
 
-import * as fc from 'fast-check'
 import type { Watched } from '../../src/base/transaction.ts'
 import { Prng } from '../sim/prng.ts'
+import { sample } from '../support/sample.ts'
 import { shaOf } from '../support/scripts.ts'
 import type { Word } from '../unit/machine/run.ts'
 import { type ArgvBuilder, filled, KEYS, leaderTasks, reads, writes } from './arguments.ts'
@@ -60,9 +60,9 @@ export class RandomSteps {
   constructor(log: ReleasedLog, seed: number, hasDatabases: boolean) {
     this.#log = log
     this.#random = new Prng(`released ${seed}`)
-    this.#writes = fc.sample(writes, { seed, numRuns: 1000, unbiased: true })
-    this.#reads = fc.sample(reads, { seed, numRuns: 200, unbiased: true })
-    this.#tasks = fc.sample(leaderTasks, { seed, numRuns: 30, unbiased: true })
+    this.#writes = sample(writes, { seed, numRuns: 1000, unbiased: true })
+    this.#reads = sample(reads, { seed, numRuns: 200, unbiased: true })
+    this.#tasks = sample(leaderTasks, { seed, numRuns: 30, unbiased: true })
     this.#flush = seed % 3 === 0 ? 'flushall' : 'flushdb'
     this.#hasDatabases = hasDatabases
   }
@@ -190,7 +190,7 @@ function statesOf(key: string): Word[][] {
  */
 export function playKeyStates(log: ReleasedLog): void {
   const keysOf = (words: ArgvBuilder) => KEYS.filter(key => words.includes(key)).slice(0, 2)
-  const samples = fc.sample(writes, { seed: 1, numRuns: 4000, unbiased: true })
+  const samples = sample(writes, { seed: 1, numRuns: 4000, unbiased: true })
   const byName = Map.groupBy(samples, ([name, next]) => (name === 'xgroup' ? next : name))
   for (const all of byName.values()) {
     const words = all.find(one => keysOf(one).length === 2) ?? (all[0] as ArgvBuilder)

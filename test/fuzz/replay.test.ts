@@ -438,8 +438,8 @@ test('every command of the table is among the random ones', () => {
   assert.deepEqual([...READ].sort(), names(false))
 })
 
-function checkRandom(steps: fc.Arbitrary<Step>, numRuns: number, seed = 41): void {
-  fc.assert(
+async function checkRandom(steps: fc.Arbitrary<Step>, numRuns: number, seed = 41): Promise<void> {
+  await fc.assert(
     fc.property(
       fc.array(steps, { minLength: 20, maxLength: 160, size: 'max' }),
       fc.record({
@@ -461,9 +461,9 @@ test(`replaying the log equals a snapshot with the rest of the log, ${SLOTCAST_R
 test('the same holds with several databases', () =>
   checkRandom(stepInDatabases, Math.ceil(Number(SLOTCAST_REPLAYS) / 3)))
 
-test('further logs give the rarest commands an effect', () => {
+test('further logs give the rarest commands an effect', async () => {
   const all = [...WRITTEN, ...LEADER_TASKS, ...READ, ...Object.keys(ACROSS)]
   const missing = (): string[] => all.filter(name => !done.has(name))
-  for (let seed = 42; seed < 62 && missing().length > 0; seed += 1) checkRandom(step, 5, seed)
+  for (let seed = 42; seed < 62 && missing().length > 0; seed += 1) await checkRandom(step, 5, seed)
   assert.deepEqual(missing(), [], 'commands that never did anything')
 })

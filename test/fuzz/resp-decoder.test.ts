@@ -66,8 +66,8 @@ function decode(chunks: readonly Buffer[]): { commands: string[][]; found: numbe
   return { commands, found }
 }
 
-test('any bytes in any cuts give what they give in one piece', () => {
-  fc.assert(
+test('any bytes in any cuts give what they give in one piece', async () => {
+  await fc.assert(
     fc.property(bytes, fc.array(fc.nat(500), { maxLength: 8 }), (input, cuts) => {
       assert.deepEqual(decode(cutAt(input, cuts)), decode([input]))
     }),
@@ -75,9 +75,9 @@ test('any bytes in any cuts give what they give in one piece', () => {
   )
 })
 
-test('commands survive any cuts', () => {
+test('commands survive any cuts', async () => {
   const command = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 8 }), fc.array(fc.nat(2000)), (commands, cuts) => {
       const parts = commands.map(one => {
         const argv = Argv.of(...one)

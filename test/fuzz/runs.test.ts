@@ -83,9 +83,9 @@ function apply(
   return outcomes.map(plain)
 }
 
-test('a run of like commands does what its commands do one by one', () => {
+test('a run of like commands does what its commands do one by one', async () => {
   const forgetful = Argv.of('XADD', 'k', 'NOMKSTREAM', 'MINID', '5', '7-7', 'f', 'v')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(run, { maxLength: 8 }), { maxLength: 5 }), entries => {
       const quick = new Machine()
       const plainly = new Machine()

@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
+import type * as fc from 'fast-check'
 import { Argv } from '../../src/base/argv.ts'
 import { LEVELS } from '../../src/base/level.ts'
 import type { MoveStep } from '../../src/base/move-steps.ts'
@@ -23,6 +23,7 @@ import { NULL_ARRAY, OK, type Reply } from '../../src/machine/replies/reply.ts'
 import { blockEntriesWords } from '../../src/machine/stream/commands/block-entries.ts'
 import { Prng } from '../sim/prng.ts'
 import { repeats } from '../support/full.ts'
+import { sample } from '../support/sample.ts'
 import { markOf, plain, restored, snapshotBytes, type Word } from '../unit/machine/run.ts'
 import { Move, rangesOfTags, Shard, wire } from '../unit/machine/shard.ts'
 import { type ArgvBuilder, filled, KEYS, reads, writes } from './arguments.ts'
@@ -38,14 +39,14 @@ function keyWords(words: ArgvBuilder): readonly number[] {
   return isError(spec) ? [] : keysOf(spec, argv)
 }
 
-function sample(commands: fc.Arbitrary<ArgvBuilder>, numRuns: number): ArgvBuilder[] {
-  const all = fc.sample(commands, { seed: Number(SLOTCAST_SEED), numRuns })
+function draw(commands: fc.Arbitrary<ArgvBuilder>, numRuns: number): ArgvBuilder[] {
+  const all = sample(commands, { seed: Number(SLOTCAST_SEED), numRuns })
   return all.filter(words => keyWords(words).length > 0)
 }
 
-const WRITES = sample(writes, 5000)
+const WRITES = draw(writes, 5000)
 /** Without those whose replies differ between replicas. */
-const READS = sample(reads, 1000).filter(
+const READS = draw(reads, 1000).filter(
   ([name, sub]) => !name?.includes('rand') && sub !== 'idletime',
 )
 

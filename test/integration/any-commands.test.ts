@@ -10,6 +10,7 @@ import { Connection } from '../chaos/connection.ts'
 import { type ArgvBuilder, reads, writes } from '../fuzz/arguments.ts'
 import { Prng } from '../sim/prng.ts'
 import { fullTest } from '../support/full.ts'
+import { sample } from '../support/sample.ts'
 import { commandsOf, extremesOf, LEFT_OUT, send } from './extremes.ts'
 
 const { SLOTCAST_ANY_SECONDS = '5', SLOTCAST_SEED = '1' } = process.env
@@ -29,7 +30,7 @@ async function bustle(cluster: LocalCluster, commands: Commands, prng: Prng): Pr
   while (performance.now() < until) {
     const port = cluster.respPort(1 + prng.below(cluster.nodes.length))
     const connection = await Connection.open(port)
-    const batch = fc.sample(any, { numRuns: BATCH, seed: prng.below(2 ** 31) })
+    const batch = sample(any, { numRuns: BATCH, seed: prng.below(2 ** 31) })
     const isTransaction = prng.below(4) === 0
     const all = isTransaction ? [['MULTI'], ...batch, ['EXEC']] : batch
     // Some wait for ever, and are left.

@@ -10,6 +10,7 @@ import { keysOf } from '../../src/machine/keys-of.ts'
 import { Machine } from '../../src/machine/machine.ts'
 import { Unreadable } from '../../src/machine/stream/extents/extent-table.ts'
 import { type ArgvBuilder, filled, reads, writes } from '../fuzz/arguments.ts'
+import { sample } from '../support/sample.ts'
 import { Actor, type Stage } from './actor.ts'
 import type { Task } from './client.ts'
 import type { Cluster } from './cluster.ts'
@@ -103,7 +104,7 @@ export class Anyone extends Actor {
   }
 
   #draw(): void {
-    this.#drawn = fc.sample(MIXED, { seed: this.prng.word() | 0, numRuns: DRAWN })
+    this.#drawn = sample(MIXED, { seed: this.prng.word() | 0, numRuns: DRAWN })
   }
 
   /** Words that are missing, doubled, or something else. */

@@ -45,7 +45,6 @@ function compare(scripts: fc.Arbitrary<readonly Move[]>): Promise<void> {
         {
           numRuns: Number(SLOTCAST_WAITING_SCRIPTS),
           seed: Number(SLOTCAST_SEED),
-          includeErrorInReport: true,
         },
       )
     } finally {

@@ -70,7 +70,6 @@ async function compareRandom(pair: Pair, moves: fc.Arbitrary<Move>, most: number
       {
         numRuns: Number(SLOTCAST_DATABASE_SCRIPTS),
         seed: Number(SLOTCAST_SEED),
-        includeErrorInReport: true,
       },
     )
   } finally {

@@ -9,6 +9,7 @@ import { RespServer } from '../../../src/server/resp/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
 import { repeats } from '../../support/full.ts'
 import { quiet } from '../../support/logger.ts'
+import { sample } from '../../support/sample.ts'
 import { Rig } from '../../unit/broker/rig.ts'
 import { command } from './random-commands.ts'
 import { RedisServer, ServerTarget } from './server-target.ts'
@@ -187,7 +188,7 @@ suite('clients of pub/sub are sent what Redis 7.0 sends them', {
     const name = fc
       .array(fc.constantFrom('a', 'b', 'c', '-', '[', ']', '^', '\\', '*'), { maxLength: 6 })
       .map(parts => parts.join(''))
-    const names = fc.sample(name, { seed: 9, numRuns: 300 })
+    const names = sample(name, { seed: 9, numRuns: 300 })
     await redis.askAll([['FLUSHALL'], ...names.map(one => ['SET', one, 'v'])])
     await fc.assert(
       fc.asyncProperty(anyPattern, async glob => {

@@ -10,6 +10,7 @@ import { EVENT, type KeyListener } from '../../../src/machine/keys/key-events.ts
 import { RespServer } from '../../../src/server/resp/server.ts'
 import { systemClock } from '../../../src/system/ports.ts'
 import { quiet } from '../../support/logger.ts'
+import { sample } from '../../support/sample.ts'
 import { Rig } from '../../unit/broker/rig.ts'
 import { MachineTarget } from './machine-target.ts'
 import { changing, withConsumers } from './random-commands.ts'
@@ -149,7 +150,7 @@ const FAMILIES: readonly fc.Arbitrary<readonly (readonly string[])[]>[] = [
   ...[onHashes, onLists, onSets, onSorts, onStringParts, onSortedSets],
   ...[onHyperLogLogs, onFieldExpiry],
 ]
-const RANDOM = FAMILIES.flatMap((family, seed) => fc.sample(family, { seed, numRuns: 12 }))
+const RANDOM = FAMILIES.flatMap((family, seed) => sample(family, { seed, numRuns: 12 }))
 
 test('each command that changes a key has an event for it', () => {
   for (const commands of RANDOM) {

@@ -31,7 +31,11 @@ print(
 )
 print('command', linesOf(parse.mock.calls[0]?.this as Command, 'slotcast'))
 print('setting', Object.keys(OPTIONS))
-print('script', Object.keys(manifest.scripts))
+// npm runs `postinstall`, and no user does.
+print(
+  'script',
+  Object.keys(manifest.scripts).filter(name => name !== 'postinstall'),
+)
 print('metric', documentedMetrics('node'))
 print('agent-metric', documentedMetrics('agent'))
 await LocalCluster.run({ nodes: 1 }, async cluster => {

@@ -18,7 +18,7 @@ const u64 = fc.oneof(
     .map(value => (value <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(value) : value)),
 )
 
-test('any 64-bit number can be written and read as a varint', () => {
+test('any 64-bit number can be written and read as a varint', async () => {
   const edges = [0, 127, 128, 2 ** 31 - 1, 2 ** 31, 2 ** 49 - 1, 2 ** 49, Number.MAX_SAFE_INTEGER]
   const bytes = Buffer.alloc(12)
   for (const value of [...edges, 2n ** 53n, 2n ** 63n, 2n ** 64n - 1n]) {
@@ -27,7 +27,7 @@ test('any 64-bit number can be written and read as a varint', () => {
     assert.equal(varintEnd, end)
     assert.equal(varintBytes(value), end - 1)
   }
-  fc.assert(
+  await fc.assert(
     fc.property(u64, value => {
       const end = writeVarint(bytes, 0, value)
       assert.equal(readVarint(bytes, 0), value)

@@ -13,11 +13,11 @@ test('doubles are printed as Redis 8.0 prints them', () => {
   for (const text of texts) assert.equal(doubleText(doubleOfText(text)), text)
 })
 
-test('every double reads back as itself, from at most 25 bytes', () => {
+test('every double reads back as itself, from at most 25 bytes', async () => {
   const property = fc.property(fc.oneof(fc.double(), fc.maxSafeInteger()), value => {
     const text = doubleText(value)
     assert.equal(doubleOfText(text), value)
     assert.ok(text.length <= 25, text)
   })
-  fc.assert(property, { seed: 1, numRuns: 5000 })
+  await fc.assert(property, { seed: 1, numRuns: 5000 })
 })

@@ -3,12 +3,12 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { LinkedMap } from '../../../src/base/linked-map.ts'
 
-test('it equals a Map whose entries are ordered by their last insertion', () => {
+test('it equals a Map whose entries are ordered by their last insertion', async () => {
   const step = fc.record({
     what: fc.constantFrom('put', 'put', 'put', 'delete', 'clear'),
     key: fc.integer({ min: 0, max: 12 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), steps => {
       const tested = new LinkedMap<number, number>()
       const model = new Map<number, number>()

@@ -21,9 +21,9 @@ function parse(text: string, argv = new Argv()): number {
   return parseMultibulk(argv, bytes, 0, bytes.length)
 }
 
-test('a command gives the same result at once and byte by byte', () => {
+test('a command gives the same result at once and byte by byte', async () => {
   const args = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(args, fc.nat(20), (parts, before) => {
       const wire = Argv.of(...parts).buffer
       const bytes = Buffer.concat([Buffer.alloc(before, 0x2a), wire, Buffer.from('*1\r\n')])
@@ -43,10 +43,10 @@ test('a command gives the same result at once and byte by byte', () => {
   )
 })
 
-test('a command after another one has the same words whether they are compared or parsed', () => {
+test('a command after another one has the same words whether they are compared or parsed', async () => {
   const word = fc.constantFrom('', 'a', 'b', 'ab', 'a longer word', '$1\r\na\r\n')
   const words = fc.array(word, { minLength: 1, maxLength: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(words, words, (first, next) => {
       const [before, wire] = [Argv.of(...first), Argv.of(...next)]
       const bytes = Buffer.concat([before.buffer, wire.buffer])
@@ -97,8 +97,8 @@ test('a command above the limit is refused before its bytes arrive', () => {
   assert.equal(parseMultibulk(new Argv(), bytes, 0, bytes.length), FAULT_TOO_LARGE)
 })
 
-test('random bytes cause no exception and no read beyond the end', () => {
-  fc.assert(
+test('random bytes cause no exception and no read beyond the end', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), noise => {
       const bytes = Buffer.concat([Buffer.from('*2\r\n$1\r\n'), Buffer.from(noise)])
       assert.ok(parseMultibulk(new Argv(), bytes, 0, bytes.length) <= bytes.length)

@@ -89,8 +89,8 @@ function expected(fields: readonly Field[]): Uint8Array {
   return writer.finish()
 }
 
-test('the writer makes the bytes of BinaryWriter, whatever length is guessed and however often the buffer grows', () => {
-  fc.assert(
+test('the writer makes the bytes of BinaryWriter, whatever length is guessed and however often the buffer grows', async () => {
+  await fc.assert(
     fc.property(message, fc.constantFrom(0, 100, 200, 20_000), (fields, guess) => {
       const writer = new ProtobufWriter(Buffer.alloc(1))
       write(writer, fields, guess)
@@ -137,8 +137,8 @@ function readTheirs(bytes: Buffer): unknown[] {
   return found
 }
 
-test('the reader finds what BinaryReader finds', () => {
-  fc.assert(
+test('the reader finds what BinaryReader finds', async () => {
+  await fc.assert(
     fc.property(message, fields => {
       const bytes = Buffer.from(expected(fields))
       assert.deepEqual(readOurs(bytes), readTheirs(bytes))
@@ -147,10 +147,10 @@ test('the reader finds what BinaryReader finds', () => {
   )
 })
 
-test('any bytes are read as BinaryReader reads them, or refused with a ProtobufError', () => {
+test('any bytes are read as BinaryReader reads them, or refused with a ProtobufError', async () => {
   let read = 0
   let refused = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 12 }), array => {
       const bytes = Buffer.from(array)
       let ours: unknown[]

@@ -10,9 +10,9 @@ function hasEmptyTag(key: Uint8Array): boolean {
   return open >= 0 && key[open + 1] === 0x7d
 }
 
-test('slots are those of cluster-key-slot for any bytes', () => {
+test('slots are those of cluster-key-slot for any bytes', async () => {
   const pieces = fc.array(fc.constantFrom('{', '}', 'a', 'b', '\u00e9', '0'), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.uint8Array({ maxLength: 40 }),

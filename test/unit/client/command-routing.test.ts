@@ -37,11 +37,11 @@ test('a command blocks by its name or by BLOCK before its streams', () => {
   assert.ok(!blocks('LPOP k'))
 })
 
-test('the client and the nodes agree on the slot of any key', () => {
+test('the client and the nodes agree on the slot of any key', async () => {
   const pieces = fc.array(fc.constantFrom('{', '}', 'a', 'b', '\u00e9', 'long'.repeat(16)), {
     maxLength: 12,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(pieces, parts => {
       const key = parts.join('')
       assert.equal(slotOfKey(key), slotOf(Buffer.from(key)))

@@ -16,7 +16,7 @@ function slotAtNode(key: Word): number {
   return slotOf(SessionRequest.decode(writer.take()).calls[0]?.argv[0] as Buffer)
 }
 
-test('any key has the same slot in the client and at a node', () => {
+test('any key has the same slot in the client and at a node', async () => {
   const unit = fc.constantFrom('{', '}', '{}', 'a', '\0', 'é', '订', '😀', '\ud83d', '\ude00')
   const bytes = fc.array(fc.oneof(fc.constantFrom(0x7b, 0x7d), fc.nat(255)), { maxLength: 12 })
   const key = fc.oneof(
@@ -27,7 +27,7 @@ test('any key has the same slot in the client and at a node', () => {
     bytes.map(each => Uint8Array.from([0x7b, ...each]).subarray(1)),
     fc.double(),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(key, each => assert.equal(slotOfKey(each), slotAtNode(each))),
     { seed: 8, numRuns: 5_000 },
   )

@@ -15,13 +15,13 @@ const word: fc.Arbitrary<Word> = fc.oneof(
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
 )
 
-test('frames are written as the generated code reads them', () => {
+test('frames are written as the generated code reads them', async () => {
   const call = fc.record({
     args: fc.array(word, { minLength: 1, maxLength: 12 }),
     tag: fc.maxSafeNat(),
     sequence: fc.maxSafeNat(),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(call, { minLength: 1, maxLength: 40 }), calls => {
       const writer = new FrameWriter()
       for (const { args, tag, sequence } of calls) {
@@ -95,8 +95,8 @@ const { reply: replyOf } = fc.letrec<{ reply: Reply }>(tie => {
   return { reply: kinds.map(kind => ({ kind })) }
 })
 
-test('answers are read as the generated code writes them', () => {
-  fc.assert(
+test('answers are read as the generated code writes them', async () => {
+  await fc.assert(
     fc.property(fc.array(replyOf, { maxLength: 10 }), fc.maxSafeNat(), (replies, epoch) => {
       const results = replies.map((value, i) => ({
         tag: BigInt(i + 1),

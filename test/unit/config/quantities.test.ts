@@ -59,8 +59,8 @@ test('durations have units, or that of their option', () => {
   refuses(readMs, /is not a duration/, '', '1h30', '1m30m', '30s1h', '1:30', '-1s', '1 month', 's')
 })
 
-test('what is printed is read back', () => {
-  fc.assert(
+test('what is printed is read back', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.constantFrom(1, 1000, 1024, 60_000, 2 ** 20), (count, unit) => {
       const value = count * unit
       return (

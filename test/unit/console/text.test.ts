@@ -20,17 +20,17 @@ const names = fc.oneof(
   }),
 )
 
-test('every name comes back from its address', () => {
-  fc.assert(fc.property(names, name => assert.deepEqual(nameOf(segmentOf(name)), name)))
+test('every name comes back from its address', async () => {
+  await fc.assert(fc.property(names, name => assert.deepEqual(nameOf(segmentOf(name)), name)))
 })
 
-test('characters that cannot be seen, or change others, are written out', () => {
+test('characters that cannot be seen, or change others, are written out', async () => {
   assert.equal(visible('a\u202eb\0\n\u200bé'), 'a\\u202eb\\u0000\\n\\u200bé')
   assert.equal(visible('a\nb\r', '\n'), 'a\nb\\r')
   assert.equal(visible({ base64: '/0E=' }), '\\xffA')
   assert.equal(short('abcdef', 3), 'abc…')
   assert.equal(short('abc', 3), 'abc')
-  fc.assert(fc.property(names, name => /^\P{Cc}{0,11}$/u.test(short(name, 10))))
+  await fc.assert(fc.property(names, name => /^\P{Cc}{0,11}$/u.test(short(name, 10))))
 })
 
 test('a hex dump has sixteen bytes on a line', () => {
@@ -38,13 +38,13 @@ test('a hex dump has sixteen bytes on a line', () => {
   assert.equal(lines[1], `000010  ff 21${' '.repeat(44)}.!`)
 })
 
-test('JSON is indented, and keeps its numbers and repeated names', () => {
+test('JSON is indented, and keeps its numbers and repeated names', async () => {
   assert.equal(
     indented('{"a":12345678901234567890,"a":[]}'),
     '{\n  "a": 12345678901234567890,\n  "a": []\n}',
   )
   const shallow = fc.jsonValue({ maxDepth: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       shallow,
       value => indented(JSON.stringify(value)) === JSON.stringify(value, null, 2),
@@ -77,8 +77,10 @@ test('figures are short, and a dash if they are unknown', () => {
   assert.deepEqual(['n2 is down', 'the end.'].map(format.sentence), ['n2 is down.', 'The end.'])
 })
 
-test('a form gives a duration back as it got it', () => {
-  fc.assert(fc.property(fc.nat(), ms => format.parseDuration(format.exactDuration(ms)) === ms))
+test('a form gives a duration back as it got it', async () => {
+  await fc.assert(
+    fc.property(fc.nat(), ms => format.parseDuration(format.exactDuration(ms)) === ms),
+  )
   assert.deepEqual(['1.5h', '5 m', '30', '-1 s'].map(format.parseDuration), [
     5_400_000,
     300_000,

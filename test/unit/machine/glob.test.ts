@@ -51,10 +51,10 @@ test('patterns match', () => {
   assert.ok(!globMatch('FOO', 'foo'))
 })
 
-test('`*`, `?` and escapes match as in an exhaustive search', () => {
+test('`*`, `?` and escapes match as in an exhaustive search', async () => {
   const letters = fc.array(fc.constantFrom('a', 'b', '*', '?', '\\'), { maxLength: 8 })
   const text = fc.array(fc.constantFrom('a', 'b', '\\'), { maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(letters, text, (p, t) => {
       const wanted = t.length === 0 ? p.length === 0 : slowly(p.join(''), t.join(''))
       assert.equal(globMatch(p.join(''), t.join('')), wanted)

@@ -38,8 +38,8 @@ function apply(machine: Machine, from: number, batches: readonly Word[][][], ask
     machine.apply(entry(1000 + i, ...batch), from + i + 1, asked ? [] : null)
 }
 
-test('equal entries make equal states, with and without clients', () => {
-  fc.assert(
+test('equal entries make equal states, with and without clients', async () => {
+  await fc.assert(
     fc.property(entries, batches => {
       const leader = new Machine()
       const follower = new Machine()
@@ -52,8 +52,8 @@ test('equal entries make equal states, with and without clients', () => {
   )
 })
 
-test('a snapshot that is read while entries are applied has the state of its cut', () => {
-  fc.assert(
+test('a snapshot that is read while entries are applied has the state of its cut', async () => {
+  await fc.assert(
     fc.property(entries, entries, fc.integer({ min: 1, max: 3000 }), (before, after, size) => {
       const machine = new Machine()
       apply(machine, 0, before)

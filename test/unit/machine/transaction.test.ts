@@ -113,7 +113,7 @@ test('changed keys are ready after the whole transaction, in the order of their 
   assert.deepEqual(r.machine.blocking.takeReadyKeys(), ['b', 'a'])
 })
 
-test('followers reach the same state, although they skip reads that are random or find expired keys', () => {
+test('followers reach the same state, although they skip reads that are random or find expired keys', async () => {
   const word = fc.constantFrom<ArgvBuilder>(
     ['XADD', 'a', '*', 'f', 'v'],
     ['XADD', 'b', '*', 'f', 'v'],
@@ -136,7 +136,7 @@ test('followers reach the same state, although they skip reads that are random o
     fc.array(watch, { maxLength: 1 }),
     fc.nat(6),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), steps => {
       const asked = new Machine()
       const silent = new Machine()

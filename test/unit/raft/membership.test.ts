@@ -35,8 +35,8 @@ const change: fc.Arbitrary<ConfChange> = fc
   )
   .map(([transition, steps]) => ({ v1: false, transition, steps }))
 
-test('a change is the same after encoding and decoding', () => {
-  fc.assert(
+test('a change is the same after encoding and decoding', async () => {
+  await fc.assert(
     fc.property(change, c => {
       assert.deepEqual(decodeConfChange(encodeConfChange(c)), c)
     }),
@@ -60,13 +60,13 @@ test('a change of an unknown version, or with missing bytes, is a broken invaria
   assert.throws(() => decodeConfChange(Uint8Array.from([9, ...bytes.subarray(1)])))
 })
 
-test('the quorums of consecutive configurations always overlap', () => {
+test('the quorums of consecutive configurations always overlap', async () => {
   const starts = fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 5 })
   const plain = (nodes: number[]): ConfState => ({
     ...EMPTY_CONF,
     voters: nodes.sort((a, b) => a - b),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(starts, fc.array(change, { maxLength: 6 }), (nodes, changes) => {
       let conf = plain(nodes)
       for (const c of changes) {

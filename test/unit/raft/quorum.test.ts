@@ -13,9 +13,9 @@ function quorum(halves: readonly number[][], holds: (node: number) => boolean): 
   return halves.every(half => half.length === 0 || half.filter(holds).length > half.length / 2)
 }
 
-test('the committed index is the highest that a majority of both halves has', () => {
+test('the committed index is the highest that a majority of both halves has', async () => {
   const acks = fc.array(fc.integer({ min: 0, max: 12 }), { minLength: 10, maxLength: 10 })
-  fc.assert(
+  await fc.assert(
     fc.property(nodes, nodes, acks, (incoming, outgoing, acked) => {
       const of = (node: number) => acked[node] ?? 0
       let naive = 0
@@ -30,12 +30,12 @@ test('the committed index is the highest that a majority of both halves has', ()
   )
 })
 
-test('majorities of both halves win an election, and it is lost when one of them is impossible', () => {
+test('majorities of both halves win an election, and it is lost when one of them is impossible', async () => {
   const ballots = fc.array(fc.option(fc.boolean(), { nil: undefined }), {
     minLength: 10,
     maxLength: 10,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(nodes, nodes, ballots, (incoming, outgoing, votes) => {
       const halves = [incoming, outgoing]
       const isWon = quorum(halves, node => votes[node] === true)

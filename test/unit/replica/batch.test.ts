@@ -18,8 +18,8 @@ const roads = fc.iterator(
 )
 const cuts = fc.iterator(fc.integer({ min: 1, max: 200 }), ENDLESS)
 
-test('commands that are copied together make the same entry as commands that are copied one by one', () => {
-  fc.assert(
+test('commands that are copied together make the same entry as commands that are copied one by one', async () => {
+  await fc.assert(
     fc.property(commands, roads, cuts, (values, road, cut) => {
       const input = Buffer.concat(values.map(value => Argv.of('SET', 'key', value).buffer))
       const decoder = new Decoder({ take: () => true })

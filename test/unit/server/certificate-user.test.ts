@@ -7,6 +7,7 @@ import { after, test } from 'node:test'
 import { connect } from 'node:tls'
 import { Client, credentials } from '@grpc/grpc-js'
 import { Metrics } from '../../../src/base/metrics.ts'
+import { withValidServerName } from '../../../src/client/session/server-name.ts'
 import { CommandServiceService } from '../../../src/gen/slotcast/v1/command_service.ts'
 import { GrpcServer } from '../../../src/server/grpc/server.ts'
 import { HttpServer } from '../../../src/server/http/server.ts'
@@ -56,7 +57,11 @@ for (const certificateUser of ['name', 'off'] as const) {
     const { path, requestSerialize, responseDeserialize } = CommandServiceService.execute
     const ask = (...pair: Buffer[]): Promise<string> =>
       new Promise(resolve => {
-        const client = new Client(`127.0.0.1:${port}`, credentials.createSsl(ca, ...pair))
+        const host = `127.0.0.1:${port}`
+        const client = new Client(
+          host,
+          withValidServerName(credentials.createSsl(ca, ...pair), host),
+        )
         const asked = {
           argv: ['ACL', 'WHOAMI'].map(word => Buffer.from(word)),
           producer: undefined,

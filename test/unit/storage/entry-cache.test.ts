@@ -43,9 +43,9 @@ test('fetched spans can be read until they are replaced, and only a few are kept
   assert.equal(cache.has(13), false)
 })
 
-test('after pushes, truncations and drops, the cache has the entries that were pushed last', () => {
+test('after pushes, truncations and drops, the cache has the entries that were pushed last', async () => {
   const step = fc.record({ kind: fc.constantFrom('push', 'push', 'cut', 'drop'), n: fc.nat(30) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), steps => {
       const cache = new EntryCache(4000)
       const log = new Map<number, number>()

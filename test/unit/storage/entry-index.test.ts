@@ -12,8 +12,8 @@ const step: fc.Arbitrary<Step> = fc.record({
   n: fc.nat(40),
 })
 
-test('after pushing, truncating, dropping and moving, the index holds what an array would', () => {
-  fc.assert(
+test('after pushing, truncating, dropping and moving, the index holds what an array would', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), steps => {
       const index = new EntryIndex()
       let first = 1

@@ -24,7 +24,7 @@ function check(list: readonly SlotRange[], slots: readonly number[]): void {
   )
 }
 
-test('each operation gives the slots of the set operation, in the fewest ranges', () => {
+test('each operation gives the slots of the set operation, in the fewest ranges', async () => {
   const property = fc.property(ranges, ranges, fc.nat(50), (a, b, count) => {
     const [ours, theirs] = [slotsOf(a), slotsOf(b)]
     check(normalise(a), ours)
@@ -38,5 +38,5 @@ test('each operation gives the slots of the set operation, in the fewest ranges'
     )
     check(firstSlots(a, count), ours.slice(0, count))
   })
-  fc.assert(property, { numRuns: 500, seed: 1 })
+  await fc.assert(property, { numRuns: 500, seed: 1 })
 })

@@ -15,6 +15,7 @@ import {
   isEnvelopeFrame,
 } from '../../../src/transport/codec.ts'
 import { encodeEnvelopeFrame } from '../../support/envelope-frame.ts'
+import { sample } from '../../support/sample.ts'
 
 const TYPES: readonly MessageType[] = [
   'propose',
@@ -163,8 +164,8 @@ function plain(value: unknown): unknown {
   )
 }
 
-function sample(data: Uint8Array): Envelope {
-  const [first] = fc.sample(message, { seed: 1, numRuns: 1 })
+function envelopeOf(data: Uint8Array): Envelope {
+  const [first] = sample(message, { seed: 1, numRuns: 1 })
   const normal: Entry = { term: 3, index: 9, kind: 'normal', data }
   return {
     messages: [{ shard: 2, message: { ...(first as Message), entries: [normal] } }],
@@ -179,8 +180,8 @@ function sample(data: Uint8Array): Envelope {
   }
 }
 
-test('an encoded envelope decodes to itself, and is no longer than envelopeBytesMax', () => {
-  fc.assert(
+test('an encoded envelope decodes to itself, and is no longer than envelopeBytesMax', async () => {
+  await fc.assert(
     fc.property(envelope, value => {
       const frame = encodeEnvelopeFrame(value)
       assert.ok(isEnvelopeFrame(frame))
@@ -199,8 +200,8 @@ test('a report tells the bytes in extents apart', () => {
   assert.deepEqual(decodeEnvelopeFrame(frame).leads, leads)
 })
 
-test('the bytes are those of the generated code', () => {
-  fc.assert(
+test('the bytes are those of the generated code', async () => {
+  await fc.assert(
     fc.property(envelope, value => {
       const frame = encodeEnvelopeFrame(value)
       const generated = Frame.decode(frame)
@@ -213,7 +214,7 @@ test('the bytes are those of the generated code', () => {
 
 test('message types and entry kinds have the numbers of the proto file', () => {
   for (const type of TYPES) {
-    const [first] = fc.sample(message, { seed: 1, numRuns: 1 })
+    const [first] = sample(message, { seed: 1, numRuns: 1 })
     const value = {
       ...sample(Buffer.alloc(1)),
       messages: [{ shard: 1, message: { ...(first as Message), type } }],
@@ -225,18 +226,18 @@ test('message types and entry kinds have the numbers of the proto file', () => {
 
 test('an envelope larger than the scratch buffer is encoded', () => {
   const data = Buffer.alloc(3 * 1024 * 1024, 7)
-  const decoded = decodeEnvelopeFrame(encodeEnvelopeFrame(sample(data)))
+  const decoded = decodeEnvelopeFrame(encodeEnvelopeFrame(envelopeOf(data)))
   assert.ok(data.equals(decoded.messages[0]?.message.entries[0]?.data ?? Buffer.alloc(0)))
 })
 
 test('decoded entries are views of the frame', () => {
-  const frame = encodeEnvelopeFrame(sample(Buffer.from('payload')))
+  const frame = encodeEnvelopeFrame(envelopeOf(Buffer.from('payload')))
   const data = decodeEnvelopeFrame(frame).messages[0]?.message.entries[0]?.data
   assert.equal(data?.buffer, frame.buffer)
 })
 
 test('fields of a newer build are skipped', () => {
-  const frame = encodeEnvelopeFrame(sample(Buffer.from('x')))
+  const frame = encodeEnvelopeFrame(envelopeOf(Buffer.from('x')))
   const extra = Buffer.from([0x9a, 0x06, 2, 1, 2, 0x98, 0x06, 5, 0x9d, 0x06, 1, 2, 3, 4])
   const body = Buffer.concat([frame.subarray(2), extra])
   assert.equal(frame[1], frame.length - 2, 'a length of one byte')
@@ -248,13 +249,13 @@ test('fields of a newer build are skipped', () => {
 })
 
 test('a frame that is cut off anywhere is refused', () => {
-  const frame = encodeEnvelopeFrame(sample(Buffer.from('payload')))
+  const frame = encodeEnvelopeFrame(envelopeOf(Buffer.from('payload')))
   for (let length = 1; length < frame.length; length += 1) {
     assert.throws(() => decodeEnvelopeFrame(frame.subarray(0, length)), ProtobufError, `${length}`)
   }
 })
 
-test('any bytes are decoded or refused with a ProtobufError', () => {
+test('any bytes are decoded or refused with a ProtobufError', async () => {
   const attempt = (frame: Buffer): void => {
     try {
       decodeEnvelopeFrame(frame)
@@ -262,13 +263,13 @@ test('any bytes are decoded or refused with a ProtobufError', () => {
       assert.ok(error instanceof ProtobufError, String(error))
     }
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), array =>
       attempt(Buffer.from(array)),
     ),
     { seed: 3, numRuns: 3000 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(envelope, fc.nat(), fc.nat({ max: 255 }), (value, at, byte) => {
       const frame = encodeEnvelopeFrame(value)
       frame[at % frame.length] = byte
@@ -279,7 +280,7 @@ test('any bytes are decoded or refused with a ProtobufError', () => {
 })
 
 test('a message that must not leave its node is refused', () => {
-  const value = sample(Buffer.alloc(0))
+  const value = envelopeOf(Buffer.alloc(0))
   const [first] = value.messages
   const own = { ...(first?.message as Message), type: 'storage-append' as const }
   assert.throws(

@@ -46,14 +46,14 @@ const { reply } = fc.letrec<{ reply: Reply }>(tie => ({
   ),
 }))
 
-test('a reply decodes to itself, also after the generated code has read and written it', () => {
+test('a reply decodes to itself, also after the generated code has read and written it', async () => {
   const property = fc.property(reply, value => {
     const body = encodeReply(value)
     const again = Buffer.from(ForwardedReply.encode(ForwardedReply.decode(body)).finish())
     assert.deepEqual(decodeReply(body), value)
     assert.deepEqual(decodeReply(again), value)
   })
-  fc.assert(property, { seed: 1, numRuns: 200 })
+  await fc.assert(property, { seed: 1, numRuns: 200 })
 })
 
 test('of an array of bulk strings only the strings travel', () => {
@@ -64,7 +64,7 @@ test('of an array of bulk strings only the strings travel', () => {
   }
 })
 
-test('any bytes are decoded or refused with a ProtobufError', () => {
+test('any bytes are decoded or refused with a ProtobufError', async () => {
   const property = fc.property(reply, fc.nat(), fc.nat(255), (value, at, byte) => {
     const body = encodeReply(value)
     body[at % body.length] = byte
@@ -74,7 +74,7 @@ test('any bytes are decoded or refused with a ProtobufError', () => {
       assert.ok(error instanceof ProtobufError, String(error))
     }
   })
-  fc.assert(property, { seed: 2, numRuns: 300 })
+  await fc.assert(property, { seed: 2, numRuns: 300 })
   let deep = array([])
   for (let i = 0; i < 200; i += 1) deep = array([deep])
   assert.throws(() => decodeReply(encodeReply(deep)), /nested too deeply/)

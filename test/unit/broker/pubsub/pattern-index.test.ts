@@ -17,8 +17,8 @@ const name = fc
   .array(fc.constantFrom('a', 'b', '*', 'x'.repeat(40)), { maxLength: 5 })
   .map(parts => parts.join(''))
 
-test('matching patterns are found after any additions and removals', () => {
-  fc.assert(
+test('matching patterns are found after any additions and removals', async () => {
+  await fc.assert(
     fc.property(
       fc.array(pattern, { maxLength: 20 }),
       fc.array(pattern, { maxLength: 10 }),

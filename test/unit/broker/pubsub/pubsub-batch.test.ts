@@ -62,8 +62,8 @@ function put(pubSubBatch: PubSubBatch, channel: string, payload: string, sequenc
   pubSubBatch.publish(message)
 }
 
-test('a batch returns what was written to it, in order', () => {
-  fc.assert(
+test('a batch returns what was written to it, in order', async () => {
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 30 }), subscriptionUpdate, (messages, wanted) => {
       const pubSubBatch = new PubSubBatch()
       for (const { channel, payload, sequence } of messages)
@@ -127,8 +127,8 @@ test('a batch that is cut off anywhere is refused', () => {
     assert.equal(read(bytes.subarray(0, length)).whole, false, `${length}`)
 })
 
-test('any bytes are read or refused, never beyond their end', () => {
-  fc.assert(
+test('any bytes are read or refused, never beyond their end', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), array => {
       read(Buffer.from(array))
     }),

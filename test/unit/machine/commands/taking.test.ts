@@ -162,7 +162,7 @@ test('an entry that is larger than any reply can still be claimed, alone', () =>
   }
 })
 
-test('a replica without the client delivers the same entries, whatever limits them @long', () => {
+test('a replica without the client delivers the same entries, whatever limits them @long', async () => {
   const limit = (name: string, max: number): fc.Arbitrary<string[]> =>
     fc.option(fc.integer({ min: 1, max })).map(n => (n === null ? [] : [name, String(n)]))
   const read = fc
@@ -180,7 +180,7 @@ test('a replica without the client delivers the same entries, whatever limits th
       replyBytes,
     }))
   const pairs = fc.array(fc.constantFrom('a', 'bb', WORD), { minLength: 1, maxLength: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(pairs, { maxLength: 12 }),
       fc.array(read, { minLength: 1, maxLength: 6 }),

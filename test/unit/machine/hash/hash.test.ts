@@ -36,14 +36,14 @@ function filled(count: number, value = (i: number) => `v${i}`): Hash {
   return hash
 }
 
-test('a hash equals a JS Map while it changes, and is cut, restored and copied', () => {
+test('a hash equals a JS Map while it changes, and is cut, restored and copied', async () => {
   const length = fc.oneof(
     { weight: 30, arbitrary: fc.integer({ min: 0, max: 20 }) },
     fc.constantFrom(64, 65, 127, 128, 1024, 1025, 3000),
   )
   const step = fc.record({ name: fc.nat(300), length, isSet: fc.constantFrom(true, true, false) })
   const phase = fc.array(step, { minLength: 1, maxLength: 400, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(phase, phase, (first, second) => {
       const hash = new Hash()
       const model = new Map([['stays', '']])
@@ -152,11 +152,11 @@ test('a part that was cut short or changed is refused, or gives a hash that can 
   }
 })
 
-test('hashes with the same fields keep their own values, however alike those are', () => {
+test('hashes with the same fields keep their own values, however alike those are', async () => {
   const piece = fc.constantFrom('', 'a', 'ab', 'ba', '1700000000', 'x'.repeat(130))
   const value = fc.array(piece, { maxLength: 4 }).map(all => all.join(''))
   const hashes = fc.array(fc.tuple(value, value, value), { minLength: 40, maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(hashes, all => {
       const pairs = all.map(values => values.map((each, i): Pair => [`alike ${i}`, each]))
       const made = pairs.map(own => {

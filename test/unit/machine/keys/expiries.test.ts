@@ -16,9 +16,9 @@ const ITEMS: Expiring<Item> = {
   },
 }
 
-test('due keys are correct, however their expiries change', () => {
+test('due keys are correct, however their expiries change', async () => {
   const step = fc.tuple(fc.nat(15), fc.nat(20))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), fc.nat(20), (steps, now) => {
       const expiries = new Expiries(ITEMS)
       const all = Array.from({ length: 16 }, (_, number) => ({

@@ -32,7 +32,7 @@ const anyWord = fc.oneof(
   fc.uint8Array({ maxLength: 200 }).map(bytes => Buffer.from(bytes).toString('latin1')),
 )
 
-test('a word is read back from its element, from either end', () => {
+test('a word is read back from its element, from either end', async () => {
   const check = (word: string): void => {
     const element = elementOf(word)
     const between = Buffer.concat([Buffer.alloc(3, 0xff), element, Buffer.alloc(3, 0xff)])
@@ -43,11 +43,11 @@ test('a word is read back from its element, from either end', () => {
     assert.ok(isElement(between, 3, element))
   }
   for (const word of EDGES) check(word)
-  fc.assert(fc.property(anyWord, check), { seed: 3, numRuns: 2000 })
+  await fc.assert(fc.property(anyWord, check), { seed: 3, numRuns: 2000 })
 })
 
-test('elements are equal if and only if their words are', () => {
-  fc.assert(
+test('elements are equal if and only if their words are', async () => {
+  await fc.assert(
     fc.property(anyWord, anyWord, (a, b) => {
       const padded = Buffer.concat([elementOf(a), Buffer.alloc(8)])
       assert.equal(isElement(padded, 0, elementOf(b)), a === b)
@@ -72,8 +72,8 @@ test('with few exceptions an element is not larger than in a Redis listpack', ()
   for (const [word, bytes] of sizes) assert.equal(elementOf(word).length, bytes, word)
 })
 
-test('the words of a reply are framed as in RESP, and the bounds exclude the frames', () => {
-  fc.assert(
+test('the words of a reply are framed as in RESP, and the bounds exclude the frames', async () => {
+  await fc.assert(
     fc.property(fc.array(anyWord, { maxLength: 20 }), fc.nat(100), (words, room) => {
       const gathered = new BulksBuilder(room)
       for (const word of words) gathered.add(elementOf(word), 0)

@@ -160,8 +160,8 @@ class Model {
   }
 }
 
-test('a list equals an array, and a cut has the elements of its moment @long', () => {
-  fc.assert(
+test('a list equals an array, and a cut has the elements of its moment @long', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 30 }), steps => {
       const model = new Model()
       for (const step of steps) {
@@ -175,8 +175,8 @@ test('a list equals an array, and a cut has the elements of its moment @long', (
   )
 })
 
-test('lists with equal elements have equal snapshots, whatever their blocks are', () => {
-  fc.assert(
+test('lists with equal elements have equal snapshots, whatever their blocks are', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 20 }), steps => {
       const model = new Model()
       for (const step of steps) model.step(step)

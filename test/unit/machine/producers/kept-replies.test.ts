@@ -4,11 +4,11 @@ import * as fc from 'fast-check'
 import { KeptReplies } from '../../../../src/machine/producers/kept-replies.ts'
 import { bulk, type Reply } from '../../../../src/machine/replies/reply.ts'
 
-test('it equals a Map from which the oldest key is dropped', () => {
+test('it equals a Map from which the oldest key is dropped', async () => {
   const steps = fc.array(fc.oneof(fc.nat({ max: 60 }), fc.constant('drop' as const)), {
     maxLength: 120,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, all => {
       const kept = new KeptReplies()
       const map = new Map<number, Reply>()

@@ -34,14 +34,14 @@ function filled(count: number): MemberSet {
   return set
 }
 
-test('a set equals a JS Set while it grows, shrinks, and is cut and restored', () => {
+test('a set equals a JS Set while it grows, shrinks, and is cut and restored', async () => {
   const member = fc.oneof(
     fc.integer({ min: 0, max: 900 }).map(String),
     fc.integer({ min: 0, max: 300 }).map(n => 'x'.repeat(n)),
   )
   const step = fc.record({ adds: fc.boolean(), member })
   const phase = fc.array(step, { minLength: 1, maxLength: 600, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(phase, phase, (first, second) => {
       const set = new MemberSet(7, 8)
       const model = new Set<string>()

@@ -71,8 +71,8 @@ const step = fc.oneof(
 
 type Known = { readonly iid: string; readonly id: StreamId }
 
-test('each producer remembers its last iids for the configured time', () => {
-  fc.assert(
+test('each producer remembers its last iids for the configured time', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.nat(400), (steps, bytesMax) => {
       let tested = new Idempotence()
       let model = new Map<string, Known[]>()

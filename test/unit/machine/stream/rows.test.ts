@@ -101,8 +101,8 @@ class Model {
   }
 }
 
-test('rows equal a sorted array, and a cut has the rows of its moment', () => {
-  fc.assert(
+test('rows equal a sorted array, and a cut has the rows of its moment', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 40 }), steps => {
       const model = new Model()
       for (const { kind, id } of steps) {
@@ -126,8 +126,8 @@ test('rows equal a sorted array, and a cut has the rows of its moment', () => {
   )
 })
 
-test('rows between two IDs are counted, whether the two exist or not', () => {
-  fc.assert(
+test('rows between two IDs are counted, whether the two exist or not', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyId, { maxLength: 30 }),
       fc.integer({ min: 0, max: 3 }),
@@ -150,9 +150,9 @@ test('rows between two IDs are counted, whether the two exist or not', () => {
   )
 })
 
-test('timed rows are sorted by time and then by ID', () => {
+test('timed rows are sorted by time and then by ID', async () => {
   const entry = fc.tuple(fc.integer({ min: 0, max: 3 }), fc.integer({ min: 0, max: 3 }), anyId)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 200 }), entries => {
       const rows = new Rows(TIMED_WORDS, true)
       const model = new Map<string, (typeof entries)[number]>()

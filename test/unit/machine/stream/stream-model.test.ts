@@ -330,8 +330,8 @@ function comparable(value: unknown): unknown {
   return typeof value === 'bigint' ? Number(value) : value
 }
 
-test('the state machine agrees with a simple model of streams', () => {
-  fc.assert(
+test('the state machine agrees with a simple model of streams', async () => {
+  await fc.assert(
     fc.property(script, moves => {
       const runner = new Runner()
       const world = new World()
@@ -346,6 +346,6 @@ test('the state machine agrees with a simple model of streams', () => {
         assert.deepEqual(got, want, `${scenario.join('\n')}\nbut\n  ${JSON.stringify(got)}`)
       }
     }),
-    { seed: Number(SLOTCAST_SEED), numRuns: Number(SLOTCAST_SCRIPTS), includeErrorInReport: true },
+    { seed: Number(SLOTCAST_SEED), numRuns: Number(SLOTCAST_SCRIPTS) },
   )
 })

@@ -226,8 +226,8 @@ test('readers at the same ID do not search its block again, nor does counting wh
   assert.equal(mock.callCount(), 50)
 })
 
-test('a stream equals an array of its entries', () => {
-  fc.assert(
+test('a stream equals an array of its entries', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 25 }), fc.nat(1000), (actions, probe) => {
       const model = new Model()
       for (const a of actions) {
@@ -353,11 +353,11 @@ test('IDs of any size are read as they were written', () => {
   for (const id of ids) assert.ok(stream.has(id), formatId(id))
 })
 
-test('the entries after an ID are counted correctly from both ends, with gaps and trims', () => {
+test('the entries after an ID are counted correctly from both ends, with gaps and trims', async () => {
   const size = 12 * BLOCK_ENTRIES
   const someId = fc.nat({ max: size + 2 })
   const gone = fc.array(someId, { maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       gone,
       fc.nat({ max: size }),
@@ -413,7 +413,7 @@ test('entries that were read and removed keep no memory', () => {
   }
 })
 
-test('blocks that share a slab never write over each other, nor over what a reply still refers to', () => {
+test('blocks that share a slab never write over each other, nor over what a reply still refers to', async () => {
   const step = fc.oneof(
     fc.record({
       add: fc.integer({ min: 1, max: 9 }),
@@ -444,5 +444,5 @@ test('blocks that share a slab never write over each other, nor over what a repl
     assert.deepEqual(rows(stream), model)
     for (const { value, text } of seen) assert.equal(Buffer.from(value).toString(), text)
   })
-  fc.assert(property, { numRuns: 25, seed: 31 })
+  await fc.assert(property, { numRuns: 25, seed: 31 })
 })

@@ -14,8 +14,8 @@ function parsed(text: string): LongDouble {
   return value
 }
 
-test('64-bit integers are exact', () => {
-  fc.assert(
+test('64-bit integers are exact', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(-(1n << 63n), (1n << 63n) - 1n), value => {
       assert.equal(printLongDouble(parsed(value.toString())), value.toString())
     }),

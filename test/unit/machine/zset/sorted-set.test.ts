@@ -188,14 +188,14 @@ for (const [name, style] of Object.entries(STYLES))
       growAndShrink(style, `${name}/${seed}`, name === 'equal scores')
   })
 
-test('any doubles are kept exactly, and in their order', () => {
+test('any doubles are kept exactly, and in their order', async () => {
   const scores = fc.array(fc.double({ noNaN: true }), { maxLength: 200, size: 'max' })
   const property = fc.property(scores, all => {
     const rig = new Rig()
     for (const [i, score] of all.entries()) rig.put(`${i}`, score)
     rig.check()
   })
-  fc.assert(property, { seed: 1, numRuns: 60 })
+  await fc.assert(property, { seed: 1, numRuns: 60 })
 })
 
 test('a set becomes large with its 129th member or one of 65 bytes, and stays so', () => {

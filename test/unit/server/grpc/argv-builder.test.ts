@@ -9,10 +9,10 @@ import { ArgvBuilder } from '../../../../src/server/grpc/argv-builder.ts'
 const wire = (args: ArgvBuilder): Buffer =>
   args.argv.buffer.subarray(args.argv.start, args.argv.end)
 
-test('arguments are written in the wire form of log entries', () => {
+test('arguments are written in the wire form of log entries', async () => {
   const args = new ArgvBuilder()
   const word = fc.uint8Array({ maxLength: 200 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { minLength: 1, maxLength: 30 }), row => {
       args.begin()
       for (const bytes of row) args.bytes(bytes)

@@ -35,7 +35,7 @@ const item = fc
     return array([{ kind: 'id', id }, body, ...(claim ?? []).map(each => integer(each))])
   })
 
-test('entries have the same content as in the typed calls', () => {
+test('entries have the same content as in the typed calls', async () => {
   const property = fc.property(
     fc.array(item),
     fc.boolean(),
@@ -59,5 +59,5 @@ test('entries have the same content as in the typed calls', () => {
       assert.deepEqual(ConsumeResponse.decode(frame.take()).entries, expected)
     },
   )
-  fc.assert(property, { numRuns: 200, seed: 31 })
+  await fc.assert(property, { numRuns: 200, seed: 31 })
 })

@@ -103,9 +103,9 @@ const { reply: replies } = fc.letrec<{ reply: Reply }>(tie => {
   }
 })
 
-test('the generated code reads every reply as it was written', () => {
+test('the generated code reads every reply as it was written', async () => {
   const frame = new ProtobufWriter()
-  fc.assert(
+  await fc.assert(
     fc.property(replies, reply => {
       writeReply(frame, 1, reply)
       assert.deepEqual(ExecuteResponse.decode(frame.take()), { reply: message(reply) })

@@ -41,8 +41,8 @@ const callOf = fc.record({
   ),
 })
 
-test('frames are read as the generated code writes them', () => {
-  fc.assert(
+test('frames are read as the generated code writes them', async () => {
+  await fc.assert(
     fc.property(fc.array(callOf, { maxLength: 64 }), calls => {
       const expected = calls.map(({ tag, argv, producer }) => ({
         tag: Number(tag),

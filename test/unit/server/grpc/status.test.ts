@@ -121,13 +121,13 @@ test('a text that does not fit into a header is shortened or escaped', () => {
   assert.doesNotThrow(() => encodeURI(status.details))
 })
 
-test('any error has room for all of its forms, and a redirect keeps its target beside any details', () => {
+test('any error has room for all of its forms, and a redirect keeps its target beside any details', async () => {
   const redirect: Redirect = { kind: 'MOVED', slot: 1, epoch: 7, shard: 1, leader: 2 }
   const moved = slotMoved(new FakeBroker(), undefined, redirect)
   const sizeOf = (headers: object): number =>
     Object.entries(headers).reduce((sum, [name, value]) => sum + name.length + value.length + 32, 0)
   const run = fc.tuple(fc.constantFrom('x', ' ', 'é', '订', '😀', '\ud800'), fc.nat(1_100))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 4 }), runs => {
       const text = `TRYAGAIN ${runs.map(([character, count]) => character.repeat(count)).join('')}`
       const status = statusOf({ kind: 'error', text, redirect }, moved)

@@ -36,8 +36,8 @@ const SHOWN = ['s', 't'].flatMap(key => [
   ]),
 ])
 
-test('replicas agree, with and without clients, and after a snapshot @long', () => {
-  fc.assert(
+test('replicas agree, with and without clients, and after a snapshot @long', async () => {
+  await fc.assert(
     fc.property(
       changing,
       fc.nat(),

@@ -116,8 +116,8 @@ function change(group: Group, { kind, id, name, now }: Step): void {
   }
 }
 
-test('a cut has the group as of its moment, whatever changes while it is written', () => {
-  fc.assert(
+test('a cut has the group as of its moment, whatever changes while it is written', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyStep, { maxLength: 60 }),
       fc.integer({ min: 1, max: 3000 }),

@@ -97,8 +97,8 @@ function expected(stream: Stream, s: Scene): { live: number[]; pending: number[]
   }
 }
 
-test('trimming by references gives the same result as asking every group about every entry', () => {
-  fc.assert(
+test('trimming by references gives the same result as asking every group about every entry', async () => {
+  await fc.assert(
     fc.property(scene, s => {
       const stream = made(s)
       const want = expected(stream, s)
@@ -161,13 +161,13 @@ test('an entry is referenced while it is pending in a group or not delivered to 
   assert.equal(new Stream().groups.references.has(id(1)), false)
 })
 
-test('references are up to date after any change of the groups', () => {
+test('references are up to date after any change of the groups', async () => {
   const step = fc.record({
     what: fc.constantFrom('read', 'ack', 'nack', 'back', 'create', 'destroy', 'leave', 'drop'),
     group: fc.integer({ min: 0, max: 3 }),
     ms: fc.integer({ min: 1, max: 30 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), steps => {
       const { groups } = new Stream()
       assert.equal(groups.references.has(id(1)), false)
