@@ -22,8 +22,6 @@ install_debian_packages() {
   command -v tclsh >/dev/null || wanted+=(tcl)
   command -v zsh >/dev/null || wanted+=(zsh)
   command -v fish >/dev/null || wanted+=(fish)
-  command -v javac >/dev/null || wanted+=(default-jdk-headless)
-  command -v mvn >/dev/null || wanted+=(maven)
   php --ri redis >/dev/null 2>&1 || wanted+=(php-cli php-redis)
   /usr/bin/python3 -m pip --version >/dev/null 2>&1 || wanted+=(python3-pip)
   /usr/bin/python3 -c 'import google.protobuf' 2>/dev/null || wanted+=(python3-protobuf)

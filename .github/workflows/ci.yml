@@ -71,12 +71,22 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version-file: .nvmrc
       - uses: actions/setup-go@v5
         with:
           go-version-file: clients/go/go.mod
           cache-dependency-path: '**/go.sum'
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
+      - run: .github/install-maven
       - uses: mamba-org/setup-micromamba@v2
+      # The builds of setup-python are for Ubuntu, and need a newer C library than this container has.
+      - name: Install Python
+        run: |
+          micromamba create --quiet --yes --prefix /opt/python --channel conda-forge "python=$(cat .python-version)" pip
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - name: Prepare the machine
         run: |
           git config --global --add safe.directory "$PWD"

@@ -53,6 +53,7 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - run: .github/install-maven
       - uses: azure/setup-helm@v4
       - run: npm ci --no-audit --no-fund
       - env:

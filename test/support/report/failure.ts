@@ -41,9 +41,15 @@ export function failedTest(names: readonly string[], file: string, data: FailDat
   const { error } = data.details
   // Node wraps what the test threw, which may be anything.
   const cause: unknown = error.cause ?? error
-  const stack = cause instanceof Error ? (cause.stack ?? '') : ''
-  const text = cause instanceof Error ? cause.message || cause.name : String(cause)
-  return { ...testAt(names, file, data), message: text, thrownAt: sourcePlaces(stack) }
+  // fast-check's error has the input, and its cause says what was wrong with the result.
+  const thrown =
+    cause instanceof Error && cause.cause instanceof Error ? [cause, cause.cause] : [cause]
+  const stack = thrown.map(each => (each instanceof Error ? each.stack : '')).join('\n')
+  const texts = thrown.map(each =>
+    each instanceof Error ? each.message || each.name : String(each),
+  )
+  const message = texts.join('\ncaused by: ')
+  return { ...testAt(names, file, data), message, thrownAt: sourcePlaces(stack) }
 }
 
 export function forbiddenSkip(

@@ -45,13 +45,13 @@ test('a failed test is told with its place, its message and how to run it', () =
   const { text, status } = run({
     'a.test.mjs': `test('sound', () => {})
 test("it's (not) well", async t => {
-  await t.test('within', () => { throw new Error('broken here') })
+  await t.test('within', () => { throw new Error('broken here', { cause: new Error('by this') }) })
 })`,
   })
   assert.equal(status, 1)
   const told = failure(text, "it's (not) well > within")
   assert.match(told, /^ {3}a\.test\.mjs:4$/m)
-  assert.match(told, /broken here/)
+  assert.match(told, /broken here\s+caused by: by this/)
   assert.match(told, /--test-name-pattern='\^it'\\''s \\\(not\\\) well\$' a\.test\.mjs$/)
   // The command runs that test, and no other.
   const command = told.split('run it alone: bin/node ')[1]
