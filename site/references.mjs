@@ -40,7 +40,7 @@ export function python(out, work = WORK) {
   const library = join(ROOT, 'clients/python')
   const venv = join(work, 'venv')
   const interpreter = join(venv, 'bin/python')
-  // Debian has ensurepip in a package of its own, so the outer pip does the work.
+  // The outer pip does the work, which saves installing one into the environment.
   run('python3', ['-m', 'venv', '--without-pip', venv])
   const pip = ['-m', 'pip', '--python', interpreter, '--disable-pip-version-check']
   // pdoc imports the library, so it needs the library's dependencies too.

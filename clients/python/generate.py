@@ -13,8 +13,8 @@ import tempfile
 import venv
 from pathlib import Path
 
-# Later ones write stubs that refuse older protobuf runtimes. This one has wheels for Python 3.11 and 3.12.
-TOOLS = "grpcio-tools==1.62.3"
+# Its stubs refuse a protobuf runtime that is older than its protoc, so raise the bound in pyproject.toml with it.
+TOOLS = "grpcio-tools==1.86.1"
 ROOT = Path(__file__).resolve().parents[2]
 TARGET = ROOT / "clients/python/src/slotcast/_generated"
 NAMES = [

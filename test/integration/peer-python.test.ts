@@ -9,11 +9,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
-import { PYTHON } from '../compat/grpc-clients/languages/python.ts'
 import { freePorts } from '../support/ports.ts'
 import { append, End } from '../unit/transport/end.ts'
 
 const PROTOC = 'protoc'
+/** Debian's grpcio is installed for Debian's Python. */
+const PYTHON = '/usr/bin/python3'
 const plugin = spawnSync('which', ['grpc_python_plugin'], { encoding: 'utf8' }).stdout?.trim()
 const hasGrpcio = spawnSync(PYTHON, ['-c', 'import grpc, google.protobuf']).status === 0
 

@@ -5,8 +5,7 @@ import { join } from 'node:path'
 import { cachePath, type Framework, programPath } from './framework.ts'
 import { once, run } from './install.ts'
 
-/** Debian's, unless another is named. */
-const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+const { SLOTCAST_PYTHON: PYTHON = 'python3' } = process.env
 const FETCH = ['-m', 'pip', 'install', '--quiet', '--no-deps', '--retries=1']
 
 /** The packages of one file of programs/python/requirements, in a folder of their own. */

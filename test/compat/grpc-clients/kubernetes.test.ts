@@ -30,7 +30,7 @@ const CHART = join(ROOT, 'cluster/chart')
 /** Of kubernetes-validate, from PyPI. It has the schemas in it. */
 const VERSION = '1.37.0'
 const VALIDATOR = join(ROOT, `.tmp/kubernetes-validate-${VERSION}`)
-const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+const { SLOTCAST_PYTHON: PYTHON = 'python3' } = process.env
 const OUTBOX = 'outbox.enabled=true,outbox.database.existingSecret=db'
 const ALL_PODS = `${OUTBOX},noSlots.enabled=true,backup.enabled=true,backup.store=s3://acme/broker`
 const EVERYTHING = [

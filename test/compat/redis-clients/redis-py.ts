@@ -4,12 +4,11 @@ import { existsSync, mkdirSync, renameSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { has, programPath, type RedisClient, run } from './client.ts'
 
-const VERSION = '8.1.0'
+const VERSION = '8.2.1'
 /** Kept between runs. */
 const CACHE = fileURLToPath(new URL('../../../.tmp/clients/', import.meta.url))
 export const TARGET = `${CACHE}redis-py-${VERSION}`
-/** Debian's, unless another is named. */
-export const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+export const { SLOTCAST_PYTHON: PYTHON = 'python3' } = process.env
 const FETCH = ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '--retries=1']
 
 /** @param program a file of programs/ */

@@ -8,8 +8,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { directory, has, type Language } from './language.ts'
 
-/** Debian's, unless another is named. */
-export const { SLOTCAST_PYTHON: PYTHON = '/usr/bin/python3' } = process.env
+export const { SLOTCAST_PYTHON: PYTHON = 'python3' } = process.env
 const INSTALL_MS_MAX = 240_000
 const SOURCES = ['pyproject.toml', 'requirements-dev.txt', 'src/**/*.{py,pyi,typed}']
 
@@ -31,7 +30,7 @@ function install(folder: string, requirements: readonly string[]): void {
   const run = (...args: string[]) =>
     execFileSync(PYTHON, args, { cwd: PACKAGE, encoding: 'utf8', timeout: INSTALL_MS_MAX })
   try {
-    // Debian has ensurepip in a package of its own, so the outer pip does the work.
+    // The outer pip does the work, which saves installing one into each environment.
     run('-m', 'venv', '--without-pip', half)
     const pip = ['-m', 'pip', '--python', join(half, 'bin/python'), '--disable-pip-version-check']
     run(...pip, 'install', '--quiet', '--no-compile', ...requirements)
@@ -69,10 +68,9 @@ export function tracesCommand(): string[] {
 export const python: Language = {
   name: 'python',
   missing() {
-    if (!has(PYTHON, '-c', 'import asyncio, venv; asyncio.TaskGroup'))
-      return `${PYTHON} is not there, or is older than 3.11`
-    const hasPip = has(PYTHON, '-c', 'import pip; assert int(pip.__version__.split(".")[0]) >= 23')
-    return hasPip ? false : `${PYTHON} has no pip 23 or newer`
+    if (!has(PYTHON, '-c', 'import sys, venv; assert sys.version_info >= (3, 15)'))
+      return `${PYTHON} is not there, or is older than 3.15`
+    return has(PYTHON, '-c', 'import pip') ? false : `${PYTHON} has no pip`
   },
   build: plain.build,
   command: [CLIENT_PYTHON, `${directory('python')}main.py`],

@@ -1,3 +1,5 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from . import reply_pb2 as _reply_pb2
 from . import stream_pb2 as _stream_pb2
@@ -5,7 +7,8 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -54,7 +57,7 @@ class ConsumeOpen(_message.Message):
     create_from: str
     heartbeat: _duration_pb2.Duration
     takes_series: bool
-    def __init__(self, group: _Optional[bytes] = ..., consumer: _Optional[bytes] = ..., claim_min_idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., no_ack: bool = ..., create_from: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., takes_series: bool = ...) -> None: ...
+    def __init__(self, group: _Optional[bytes] = ..., consumer: _Optional[bytes] = ..., claim_min_idle: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., no_ack: _Optional[bool] = ..., create_from: _Optional[str] = ..., heartbeat: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., takes_series: _Optional[bool] = ...) -> None: ...
 
 class ConsumeStream(_message.Message):
     __slots__ = ("key", "resume_token", "only_new", "priority")
@@ -66,7 +69,7 @@ class ConsumeStream(_message.Message):
     resume_token: bytes
     only_new: bool
     priority: int
-    def __init__(self, key: _Optional[bytes] = ..., resume_token: _Optional[bytes] = ..., only_new: bool = ..., priority: _Optional[int] = ...) -> None: ...
+    def __init__(self, key: _Optional[bytes] = ..., resume_token: _Optional[bytes] = ..., only_new: _Optional[bool] = ..., priority: _Optional[int] = ...) -> None: ...
 
 class ConsumeCredit(_message.Message):
     __slots__ = ("entries", "bytes")
@@ -102,7 +105,7 @@ class ConsumeNack(_message.Message):
     mode: NackMode
     delay: _duration_pb2.Duration
     reason: str
-    def __init__(self, tag: _Optional[int] = ..., key: _Optional[bytes] = ..., ids: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[NackMode, str]] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, tag: _Optional[int] = ..., key: _Optional[bytes] = ..., ids: _Optional[_Iterable[str]] = ..., mode: _Optional[_Union[NackMode, str]] = ..., delay: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class ConsumeClaim(_message.Message):
     __slots__ = ("tag", "key", "ids", "min_idle", "renew")
@@ -116,7 +119,7 @@ class ConsumeClaim(_message.Message):
     ids: _containers.RepeatedScalarFieldContainer[str]
     min_idle: _duration_pb2.Duration
     renew: bool
-    def __init__(self, tag: _Optional[int] = ..., key: _Optional[bytes] = ..., ids: _Optional[_Iterable[str]] = ..., min_idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., renew: bool = ...) -> None: ...
+    def __init__(self, tag: _Optional[int] = ..., key: _Optional[bytes] = ..., ids: _Optional[_Iterable[str]] = ..., min_idle: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., renew: _Optional[bool] = ...) -> None: ...
 
 class ConsumeResponse(_message.Message):
     __slots__ = ("opened", "entries", "settled", "ended", "go_away")
@@ -140,7 +143,7 @@ class ConsumeOpened(_message.Message):
     node_id: str
     heartbeat: _duration_pb2.Duration
     takes_series: bool
-    def __init__(self, node_id: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., takes_series: bool = ...) -> None: ...
+    def __init__(self, node_id: _Optional[str] = ..., heartbeat: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., takes_series: _Optional[bool] = ...) -> None: ...
 
 class ConsumedEntries(_message.Message):
     __slots__ = ("key", "entries", "resume_token")
@@ -166,7 +169,7 @@ class ConsumedEntry(_message.Message):
     idle_before: _duration_pb2.Duration
     lease: _duration_pb2.Duration
     series: _stream_pb2.PackedFields
-    def __init__(self, entry: _Optional[_Union[_stream_pb2.StreamEntry, _Mapping]] = ..., redelivered: bool = ..., deliveries_before: _Optional[int] = ..., idle_before: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ...) -> None: ...
+    def __init__(self, entry: _Optional[_Union[_stream_pb2.StreamEntry, _Mapping]] = ..., redelivered: _Optional[bool] = ..., deliveries_before: _Optional[int] = ..., idle_before: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., lease: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ...) -> None: ...
 
 class ConsumeSettled(_message.Message):
     __slots__ = ("tag", "count", "redirect", "error", "lost_ids", "lease")
@@ -182,7 +185,7 @@ class ConsumeSettled(_message.Message):
     error: _reply_pb2.Error
     lost_ids: _containers.RepeatedScalarFieldContainer[str]
     lease: _duration_pb2.Duration
-    def __init__(self, tag: _Optional[int] = ..., count: _Optional[int] = ..., redirect: _Optional[_Union[_reply_pb2.Redirect, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., lost_ids: _Optional[_Iterable[str]] = ..., lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, tag: _Optional[int] = ..., count: _Optional[int] = ..., redirect: _Optional[_Union[_reply_pb2.Redirect, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., lost_ids: _Optional[_Iterable[str]] = ..., lease: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class ConsumeEnded(_message.Message):
     __slots__ = ("key", "redirect", "error")

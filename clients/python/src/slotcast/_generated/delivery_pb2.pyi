@@ -1,3 +1,5 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from . import stream_pb2 as _stream_pb2
@@ -5,7 +7,8 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -52,7 +55,7 @@ class GroupSettings(_message.Message):
     pause: _duration_pb2.Duration
     consumer_ttl: _duration_pb2.Duration
     history: int
-    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[Backoff, _Mapping]] = ..., dead_letter_key: _Optional[bytes] = ..., order_by: _Optional[bytes] = ..., filter: _Optional[_Union[FieldFilter, _Mapping]] = ..., max_in_flight: _Optional[int] = ..., prefetch: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., pause: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., consumer_ttl: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., history: _Optional[int] = ...) -> None: ...
+    def __init__(self, lease: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[Backoff, _Mapping]] = ..., dead_letter_key: _Optional[bytes] = ..., order_by: _Optional[bytes] = ..., filter: _Optional[_Union[FieldFilter, _Mapping]] = ..., max_in_flight: _Optional[int] = ..., prefetch: _Optional[int] = ..., rate: _Optional[_Union[Rate, _Mapping]] = ..., pause: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., consumer_ttl: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., history: _Optional[int] = ...) -> None: ...
 
 class Backoff(_message.Message):
     __slots__ = ("min", "max")
@@ -60,7 +63,7 @@ class Backoff(_message.Message):
     MAX_FIELD_NUMBER: _ClassVar[int]
     min: _duration_pb2.Duration
     max: _duration_pb2.Duration
-    def __init__(self, min: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, min: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class FieldFilter(_message.Message):
     __slots__ = ("field", "pattern")
@@ -76,7 +79,7 @@ class Rate(_message.Message):
     PERIOD_FIELD_NUMBER: _ClassVar[int]
     count: int
     period: _duration_pb2.Duration
-    def __init__(self, count: _Optional[int] = ..., period: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, count: _Optional[int] = ..., period: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class Retention(_message.Message):
     __slots__ = ("max_length", "max_age", "max_bytes", "references")
@@ -88,7 +91,7 @@ class Retention(_message.Message):
     max_age: _duration_pb2.Duration
     max_bytes: int
     references: _stream_pb2.ReferencePolicy
-    def __init__(self, max_length: _Optional[int] = ..., max_age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_bytes: _Optional[int] = ..., references: _Optional[_Union[_stream_pb2.ReferencePolicy, str]] = ...) -> None: ...
+    def __init__(self, max_length: _Optional[int] = ..., max_age: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_bytes: _Optional[int] = ..., references: _Optional[_Union[_stream_pb2.ReferencePolicy, str]] = ...) -> None: ...
 
 class Recurrence(_message.Message):
     __slots__ = ("name", "interval", "cron")
@@ -98,7 +101,7 @@ class Recurrence(_message.Message):
     name: bytes
     interval: _duration_pb2.Duration
     cron: str
-    def __init__(self, name: _Optional[bytes] = ..., interval: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., cron: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[bytes] = ..., interval: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., cron: _Optional[str] = ...) -> None: ...
 
 class PendingReference(_message.Message):
     __slots__ = ("key", "group", "id")
@@ -126,7 +129,7 @@ class EntryInGroup(_message.Message):
     since: _timestamp_pb2.Timestamp
     until: _timestamp_pb2.Timestamp
     history: _containers.RepeatedCompositeFieldContainer[DeliveryEvent]
-    def __init__(self, group: _Optional[bytes] = ..., state: _Optional[_Union[EntryState, str]] = ..., consumer: _Optional[bytes] = ..., deliveries: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., until: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., history: _Optional[_Iterable[_Union[DeliveryEvent, _Mapping]]] = ...) -> None: ...
+    def __init__(self, group: _Optional[bytes] = ..., state: _Optional[_Union[EntryState, str]] = ..., consumer: _Optional[bytes] = ..., deliveries: _Optional[int] = ..., since: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., until: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., history: _Optional[_Iterable[_Union[DeliveryEvent, _Mapping]]] = ...) -> None: ...
 
 class DeliveryEvent(_message.Message):
     __slots__ = ("consumer", "time", "reason")
@@ -136,4 +139,4 @@ class DeliveryEvent(_message.Message):
     consumer: bytes
     time: _timestamp_pb2.Timestamp
     reason: str
-    def __init__(self, consumer: _Optional[bytes] = ..., time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, consumer: _Optional[bytes] = ..., time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...

@@ -1,3 +1,5 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from . import delivery_pb2 as _delivery_pb2
@@ -6,7 +8,8 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -73,7 +76,7 @@ class Job(_message.Message):
     waits_for: str
     cells: _containers.RepeatedCompositeFieldContainer[JobCell]
     parent: JobParent
-    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ..., tenant: _Optional[str] = ..., waits_for: _Optional[str] = ..., cells: _Optional[_Iterable[_Union[JobCell, _Mapping]]] = ..., parent: _Optional[_Union[JobParent, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ..., tenant: _Optional[str] = ..., waits_for: _Optional[str] = ..., cells: _Optional[_Iterable[_Union[JobCell, _Mapping]]] = ..., parent: _Optional[_Union[JobParent, _Mapping]] = ...) -> None: ...
 
 class JobCell(_message.Message):
     __slots__ = ("name", "kind", "state", "value", "value_bytes", "start_time", "due_time", "end_time", "children")
@@ -95,7 +98,7 @@ class JobCell(_message.Message):
     due_time: _timestamp_pb2.Timestamp
     end_time: _timestamp_pb2.Timestamp
     children: ChildrenProgress
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[str] = ..., state: _Optional[str] = ..., value: _Optional[bytes] = ..., value_bytes: _Optional[int] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., children: _Optional[_Union[ChildrenProgress, _Mapping]] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[str] = ..., state: _Optional[str] = ..., value: _Optional[bytes] = ..., value_bytes: _Optional[int] = ..., start_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., children: _Optional[_Union[ChildrenProgress, _Mapping]] = ...) -> None: ...
 
 class ChildrenProgress(_message.Message):
     __slots__ = ("queue", "id_prefix", "count", "done", "failed")
@@ -131,7 +134,7 @@ class JobFailure(_message.Message):
     stack: str
     causes: _containers.RepeatedCompositeFieldContainer[JobFailureCause]
     truncated: bool
-    def __init__(self, type: _Optional[str] = ..., message: _Optional[str] = ..., stack: _Optional[str] = ..., causes: _Optional[_Iterable[_Union[JobFailureCause, _Mapping]]] = ..., truncated: bool = ...) -> None: ...
+    def __init__(self, type: _Optional[str] = ..., message: _Optional[str] = ..., stack: _Optional[str] = ..., causes: _Optional[_Iterable[_Union[JobFailureCause, _Mapping]]] = ..., truncated: _Optional[bool] = ...) -> None: ...
 
 class JobFailureCause(_message.Message):
     __slots__ = ("type", "message", "stack")
@@ -153,7 +156,7 @@ class JobAttempt(_message.Message):
     start_time: _timestamp_pb2.Timestamp
     end_time: _timestamp_pb2.Timestamp
     reason: str
-    def __init__(self, worker: _Optional[str] = ..., start_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, worker: _Optional[str] = ..., start_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class JobSelector(_message.Message):
     __slots__ = ("id", "entry", "schedule", "tenant")
@@ -205,7 +208,7 @@ class NewJob(_message.Message):
     unique: str
     replace: bool
     tenant: str
-    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., unique: _Optional[str] = ..., replace: bool = ..., tenant: _Optional[str] = ...) -> None: ...
+    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., order: _Optional[str] = ..., delay: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., every: _Optional[_Union[_delivery_pb2.Recurrence, _Mapping]] = ..., skip_if_waiting: _Optional[bool] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., keep_result: _Optional[bool] = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., unique: _Optional[str] = ..., replace: _Optional[bool] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class QueueSettings(_message.Message):
     __slots__ = ("lease", "max_deliveries", "backoff", "rate", "keep_finished", "timeout", "paused", "retention", "groups", "max_running", "tenants")
@@ -231,7 +234,7 @@ class QueueSettings(_message.Message):
     groups: _containers.RepeatedScalarFieldContainer[str]
     max_running: int
     tenants: TenantSettings
-    def __init__(self, lease: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., paused: bool = ..., retention: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., groups: _Optional[_Iterable[str]] = ..., max_running: _Optional[int] = ..., tenants: _Optional[_Union[TenantSettings, _Mapping]] = ...) -> None: ...
+    def __init__(self, lease: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., max_deliveries: _Optional[int] = ..., backoff: _Optional[_Union[_delivery_pb2.Backoff, _Mapping]] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., keep_finished: _Optional[int] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., paused: _Optional[bool] = ..., retention: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., groups: _Optional[_Iterable[str]] = ..., max_running: _Optional[int] = ..., tenants: _Optional[_Union[TenantSettings, _Mapping]] = ...) -> None: ...
 
 class TenantSettings(_message.Message):
     __slots__ = ("concurrency", "rate", "weight", "paused", "paused_for", "reset")
@@ -247,7 +250,7 @@ class TenantSettings(_message.Message):
     paused: bool
     paused_for: _duration_pb2.Duration
     reset: bool
-    def __init__(self, concurrency: _Optional[int] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., weight: _Optional[int] = ..., paused: bool = ..., paused_for: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., reset: bool = ...) -> None: ...
+    def __init__(self, concurrency: _Optional[int] = ..., rate: _Optional[_Union[_delivery_pb2.Rate, _Mapping]] = ..., weight: _Optional[int] = ..., paused: _Optional[bool] = ..., paused_for: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., reset: _Optional[bool] = ...) -> None: ...
 
 class TenantStatus(_message.Message):
     __slots__ = ("name", "waiting", "running", "dead", "oldest_wait", "settings")
@@ -263,7 +266,7 @@ class TenantStatus(_message.Message):
     dead: int
     oldest_wait: _duration_pb2.Duration
     settings: TenantSettings
-    def __init__(self, name: _Optional[str] = ..., waiting: _Optional[int] = ..., running: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_wait: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[TenantSettings, _Mapping]] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., waiting: _Optional[int] = ..., running: _Optional[int] = ..., dead: _Optional[int] = ..., oldest_wait: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., settings: _Optional[_Union[TenantSettings, _Mapping]] = ...) -> None: ...
 
 class JobCounts(_message.Message):
     __slots__ = ("delayed", "waiting", "running", "done", "dead", "schedules")

@@ -1,3 +1,5 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from . import job_pb2 as _job_pb2
@@ -7,7 +9,8 @@ from . import work_pb2 as _work_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -27,7 +30,7 @@ class JobServiceAddRequest(_message.Message):
     partitions: int
     was_partitioned: bool
     use_table: bool
-    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ..., partitions: _Optional[int] = ..., was_partitioned: bool = ..., use_table: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., remember: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., producer: _Optional[_Union[_producer_pb2.Producer, _Mapping]] = ..., partitions: _Optional[int] = ..., was_partitioned: _Optional[bool] = ..., use_table: _Optional[bool] = ...) -> None: ...
 
 class JobServiceAddResponse(_message.Message):
     __slots__ = ("jobs",)
@@ -45,7 +48,7 @@ class AddedJob(_message.Message):
     duplicate: bool
     error: _reply_pb2.Error
     replaced: bool
-    def __init__(self, entry: _Optional[str] = ..., duplicate: bool = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., replaced: bool = ...) -> None: ...
+    def __init__(self, entry: _Optional[str] = ..., duplicate: _Optional[bool] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., replaced: _Optional[bool] = ...) -> None: ...
 
 class JobServiceGetRequest(_message.Message):
     __slots__ = ("queue", "job", "group")
@@ -73,7 +76,7 @@ class JobServiceWaitRequest(_message.Message):
     id: str
     timeout: _duration_pb2.Duration
     tenant: str
-    def __init__(self, queue: _Optional[str] = ..., id: _Optional[str] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., tenant: _Optional[str] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., id: _Optional[str] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class JobServiceWaitResponse(_message.Message):
     __slots__ = ("job",)
@@ -101,7 +104,7 @@ class JobServiceListRequest(_message.Message):
     group: str
     newest_first: bool
     filter: _job_pb2.JobFilter
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: bool = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., allow_partial: bool = ..., group: _Optional[str] = ..., newest_first: bool = ..., filter: _Optional[_Union[_job_pb2.JobFilter, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., schedules: _Optional[bool] = ..., page_size: _Optional[int] = ..., page_token: _Optional[str] = ..., allow_partial: _Optional[bool] = ..., group: _Optional[str] = ..., newest_first: _Optional[bool] = ..., filter: _Optional[_Union[_job_pb2.JobFilter, _Mapping]] = ...) -> None: ...
 
 class JobServiceListResponse(_message.Message):
     __slots__ = ("jobs", "next_page_token", "missing")
@@ -135,7 +138,7 @@ class JobServiceRetryResponse(_message.Message):
     __slots__ = ("retried",)
     RETRIED_FIELD_NUMBER: _ClassVar[int]
     retried: bool
-    def __init__(self, retried: bool = ...) -> None: ...
+    def __init__(self, retried: _Optional[bool] = ...) -> None: ...
 
 class JobServiceRemoveRequest(_message.Message):
     __slots__ = ("queue", "job", "before_arrival", "group", "add_time")
@@ -149,13 +152,13 @@ class JobServiceRemoveRequest(_message.Message):
     before_arrival: bool
     group: str
     add_time: _timestamp_pb2.Timestamp
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: bool = ..., group: _Optional[str] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., before_arrival: _Optional[bool] = ..., group: _Optional[str] = ..., add_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JobServiceRemoveResponse(_message.Message):
     __slots__ = ("removed",)
     REMOVED_FIELD_NUMBER: _ClassVar[int]
     removed: bool
-    def __init__(self, removed: bool = ...) -> None: ...
+    def __init__(self, removed: _Optional[bool] = ...) -> None: ...
 
 class JobServiceSignalRequest(_message.Message):
     __slots__ = ("queue", "job", "name", "value", "add_time")
@@ -169,7 +172,7 @@ class JobServiceSignalRequest(_message.Message):
     name: str
     value: bytes
     add_time: _timestamp_pb2.Timestamp
-    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., name: _Optional[str] = ..., value: _Optional[bytes] = ..., add_time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., job: _Optional[_Union[_job_pb2.JobSelector, _Mapping]] = ..., name: _Optional[str] = ..., value: _Optional[bytes] = ..., add_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JobServiceSignalResponse(_message.Message):
     __slots__ = ("outcome",)
@@ -227,7 +230,7 @@ class JobServiceListTenantsResponse(_message.Message):
     tenants: _containers.RepeatedCompositeFieldContainer[_job_pb2.TenantStatus]
     next_page_token: str
     incomplete: bool
-    def __init__(self, tenants: _Optional[_Iterable[_Union[_job_pb2.TenantStatus, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., incomplete: bool = ...) -> None: ...
+    def __init__(self, tenants: _Optional[_Iterable[_Union[_job_pb2.TenantStatus, _Mapping]]] = ..., next_page_token: _Optional[str] = ..., incomplete: _Optional[bool] = ...) -> None: ...
 
 class JobServiceRetryMatchingRequest(_message.Message):
     __slots__ = ("queue", "state", "filter", "group", "page_token")
@@ -279,7 +282,7 @@ class JobServiceDescribeRequest(_message.Message):
     ALLOW_PARTIAL_FIELD_NUMBER: _ClassVar[int]
     queue: str
     allow_partial: bool
-    def __init__(self, queue: _Optional[str] = ..., allow_partial: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., allow_partial: _Optional[bool] = ...) -> None: ...
 
 class JobServiceDescribeResponse(_message.Message):
     __slots__ = ("settings", "counts", "partitions", "dead_of_groups", "ids")
@@ -356,7 +359,7 @@ class JobServiceSeekRequest(_message.Message):
     queue: str
     group: str
     time: _timestamp_pb2.Timestamp
-    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class JobServiceSeekResponse(_message.Message):
     __slots__ = ()
@@ -368,7 +371,7 @@ class JobServiceShortenRequest(_message.Message):
     REMEMBER_FIELD_NUMBER: _ClassVar[int]
     queue: str
     remember: _duration_pb2.Duration
-    def __init__(self, queue: _Optional[str] = ..., remember: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., remember: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class JobServiceShortenResponse(_message.Message):
     __slots__ = ()
@@ -388,4 +391,4 @@ class JobServiceDeleteResponse(_message.Message):
     __slots__ = ("deleted",)
     DELETED_FIELD_NUMBER: _ClassVar[int]
     deleted: bool
-    def __init__(self, deleted: bool = ...) -> None: ...
+    def __init__(self, deleted: _Optional[bool] = ...) -> None: ...

@@ -1,3 +1,5 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from . import reply_pb2 as _reply_pb2
 from . import topology_pb2 as _topology_pb2
@@ -5,7 +7,8 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -32,7 +35,7 @@ class SubscribeOpen(_message.Message):
     __slots__ = ("heartbeat",)
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     heartbeat: _duration_pb2.Duration
-    def __init__(self, heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, heartbeat: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SubscriptionChange(_message.Message):
     __slots__ = ("kind", "subscribe", "unsubscribe")
@@ -60,7 +63,7 @@ class SubscribeOpened(_message.Message):
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     node_id: str
     heartbeat: _duration_pb2.Duration
-    def __init__(self, node_id: _Optional[str] = ..., heartbeat: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, node_id: _Optional[str] = ..., heartbeat: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SubscribeGoAway(_message.Message):
     __slots__ = ("reason",)
@@ -96,7 +99,7 @@ class PublishedMessage(_message.Message):
     sharded: bool
     origin: str
     sequence: int
-    def __init__(self, channel: _Optional[bytes] = ..., payload: _Optional[bytes] = ..., pattern: _Optional[bytes] = ..., sharded: bool = ..., origin: _Optional[str] = ..., sequence: _Optional[int] = ...) -> None: ...
+    def __init__(self, channel: _Optional[bytes] = ..., payload: _Optional[bytes] = ..., pattern: _Optional[bytes] = ..., sharded: _Optional[bool] = ..., origin: _Optional[str] = ..., sequence: _Optional[int] = ...) -> None: ...
 
 class SubscriptionStarted(_message.Message):
     __slots__ = ("kind", "name", "subscriptions")

@@ -1,9 +1,12 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -47,7 +50,7 @@ class StreamEntry(_message.Message):
     fields: _containers.RepeatedCompositeFieldContainer[Field]
     deleted: bool
     history: DeliveryHistory
-    def __init__(self, id: _Optional[str] = ..., fields: _Optional[_Iterable[_Union[Field, _Mapping]]] = ..., deleted: bool = ..., history: _Optional[_Union[DeliveryHistory, _Mapping]] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., fields: _Optional[_Iterable[_Union[Field, _Mapping]]] = ..., deleted: _Optional[bool] = ..., history: _Optional[_Union[DeliveryHistory, _Mapping]] = ...) -> None: ...
 
 class PackedFields(_message.Message):
     __slots__ = ("count", "names", "values")
@@ -65,7 +68,7 @@ class DeliveryHistory(_message.Message):
     DELIVERY_COUNT_FIELD_NUMBER: _ClassVar[int]
     idle: _duration_pb2.Duration
     delivery_count: int
-    def __init__(self, idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., delivery_count: _Optional[int] = ...) -> None: ...
+    def __init__(self, idle: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., delivery_count: _Optional[int] = ...) -> None: ...
 
 class StreamEntries(_message.Message):
     __slots__ = ("key", "entries")
@@ -95,7 +98,7 @@ class TrimPolicy(_message.Message):
     approximate: bool
     limit: int
     references: ReferencePolicy
-    def __init__(self, max_length: _Optional[int] = ..., min_id: _Optional[str] = ..., approximate: bool = ..., limit: _Optional[int] = ..., references: _Optional[_Union[ReferencePolicy, str]] = ...) -> None: ...
+    def __init__(self, max_length: _Optional[int] = ..., min_id: _Optional[str] = ..., approximate: _Optional[bool] = ..., limit: _Optional[int] = ..., references: _Optional[_Union[ReferencePolicy, str]] = ...) -> None: ...
 
 class Group(_message.Message):
     __slots__ = ("name", "consumers", "pending", "last_delivered_id", "entries_read", "lag")

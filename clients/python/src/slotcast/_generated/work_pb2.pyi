@@ -1,3 +1,5 @@
+import datetime
+
 from google.protobuf import duration_pb2 as _duration_pb2
 from . import job_pb2 as _job_pb2
 from . import reply_pb2 as _reply_pb2
@@ -5,7 +7,8 @@ from . import stream_pb2 as _stream_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -27,7 +30,7 @@ class JobServiceWorkRequest(_message.Message):
     started: _containers.RepeatedCompositeFieldContainer[JobStart]
     done: _containers.RepeatedCompositeFieldContainer[TokenSeries]
     cells: _containers.RepeatedCompositeFieldContainer[CellRequest]
-    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: bool = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellRequest, _Mapping]]] = ...) -> None: ...
+    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: _Optional[bool] = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellRequest, _Mapping]]] = ...) -> None: ...
 
 class WorkOpen(_message.Message):
     __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series", "takes_full_series", "takes_cells")
@@ -59,7 +62,7 @@ class WorkOpen(_message.Message):
     takes_series: bool
     takes_full_series: bool
     takes_cells: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: bool = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: bool = ..., reports_starts: bool = ..., takes_series: bool = ..., takes_full_series: bool = ..., takes_cells: bool = ...) -> None: ...
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: _Optional[bool] = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: _Optional[bool] = ..., reports_starts: _Optional[bool] = ..., takes_series: _Optional[bool] = ..., takes_full_series: _Optional[bool] = ..., takes_cells: _Optional[bool] = ...) -> None: ...
 
 class TokenSeries(_message.Message):
     __slots__ = ("pattern", "first", "count")
@@ -77,7 +80,7 @@ class JobStart(_message.Message):
     ELAPSED_FIELD_NUMBER: _ClassVar[int]
     token: str
     elapsed: _duration_pb2.Duration
-    def __init__(self, token: _Optional[str] = ..., elapsed: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., elapsed: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class JobProgress(_message.Message):
     __slots__ = ("token", "value")
@@ -105,7 +108,7 @@ class JobOutcome(_message.Message):
     released: _duration_pb2.Duration
     parked: ParkedJob
     failure: _job_pb2.JobFailure
-    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
     __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions", "confirmed_series", "cells", "serves_cells")
@@ -129,7 +132,7 @@ class JobServiceWorkResponse(_message.Message):
     confirmed_series: _containers.RepeatedCompositeFieldContainer[TokenSeries]
     cells: _containers.RepeatedCompositeFieldContainer[CellAnswer]
     serves_cells: bool
-    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellAnswer, _Mapping]]] = ..., serves_cells: bool = ...) -> None: ...
+    def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., ready: _Optional[bool] = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellAnswer, _Mapping]]] = ..., serves_cells: _Optional[bool] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
     __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant")
@@ -157,7 +160,7 @@ class LeasedJob(_message.Message):
     series: _stream_pb2.PackedFields
     first: int
     tenant: str
-    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: bool = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: _Optional[bool] = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class JobCancellation(_message.Message):
     __slots__ = ("token", "reason")
@@ -185,13 +188,13 @@ class CellRequest(_message.Message):
     sleep: _duration_pb2.Duration
     signal: SignalWait
     children: NewChildren
-    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: bool = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: _Optional[bool] = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ...) -> None: ...
 
 class SignalWait(_message.Message):
     __slots__ = ("timeout",)
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     timeout: _duration_pb2.Duration
-    def __init__(self, timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    def __init__(self, timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class NewChildren(_message.Message):
     __slots__ = ("queue", "jobs", "timeout", "partitions")
@@ -203,7 +206,7 @@ class NewChildren(_message.Message):
     jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.NewJob]
     timeout: _duration_pb2.Duration
     partitions: int
-    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., partitions: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., partitions: _Optional[int] = ...) -> None: ...
 
 class CellAnswer(_message.Message):
     __slots__ = ("token", "call", "value", "empty", "park", "children", "error", "permanent")
@@ -223,7 +226,7 @@ class CellAnswer(_message.Message):
     children: ChildOutcomes
     error: _reply_pb2.Error
     permanent: bool
-    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: bool = ..., park: bool = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., permanent: bool = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: _Optional[bool] = ..., park: _Optional[bool] = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., permanent: _Optional[bool] = ...) -> None: ...
 
 class ChildOutcomes(_message.Message):
     __slots__ = ("first", "outcomes", "more", "failure")
@@ -235,7 +238,7 @@ class ChildOutcomes(_message.Message):
     outcomes: _containers.RepeatedCompositeFieldContainer[ChildOutcome]
     more: bool
     failure: str
-    def __init__(self, first: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[ChildOutcome, _Mapping]]] = ..., more: bool = ..., failure: _Optional[str] = ...) -> None: ...
+    def __init__(self, first: _Optional[int] = ..., outcomes: _Optional[_Iterable[_Union[ChildOutcome, _Mapping]]] = ..., more: _Optional[bool] = ..., failure: _Optional[str] = ...) -> None: ...
 
 class ChildOutcome(_message.Message):
     __slots__ = ("state", "result", "error", "id")
