@@ -20,7 +20,7 @@ ORDERED_CLASSES = ("Client", "Queue")
 WITHOUT_CONSTRUCTOR = re.compile(r"Client|Queue|Worker|Consumer|Delivery|Subscription|Propagator|(Aio)?Test\w+")
 # These parameters exist only so that a wrong call gets a helpful error.
 HIDDEN_PARAMETERS = ("misplaced", "unknown")
-AWAITED = re.compile(r"^(?:slotcast\._opening\.Opening\[|(?:collections\.abc\.)?Coroutine\[Any, Any, )(.+)\]$")
+AWAITED = re.compile(r"^(?:slotcast\._opening\.Opening|(?:slotcast\._calls\.)?Pending)\[(.+)\]$")
 TEMPLATE = """
 {% extends "default/module.html.jinja2" %}
 {% block nav_title %}
@@ -72,7 +72,7 @@ def signature(function: pdoc.doc.Function) -> inspect.Signature:
     def plain(annotation: object) -> object:
         if annotation is inspect.Signature.empty:
             return annotation
-        text = inspect.formatannotation(annotation).replace("~Data", "Data").replace("typing.", "")
+        text = inspect.formatannotation(annotation).replace("typing.", "")
         text = re.sub(r"^\*<class '(.+)'>$", r"Unpack[\1]", text)
         text = AWAITED.sub(r"\1", text).replace("slotcast._journal.", "")
         if function.modulename == "slotcast":

@@ -39,7 +39,8 @@ test('the Python reference begins with connecting, adding and working', () => {
     assert.match(textOf(introduction), /\.connect\(.*\.add\(.*\.work\(/s)
     assert.ok(page.includes(`href="${root}/docs/index.html"`))
   }
-  const noise = /Create new instance|Alias for field|Initialize self|@eager|misplaced|Coroutine\[/
+  const noise =
+    /Create new instance|Alias for field|Initialize self|@eager|misplaced|(Coroutine|Pending)\[/
   for (const [name, page] of pages) assert.equal(noise.exec(textOf(page))?.[0], undefined, name)
 })
 

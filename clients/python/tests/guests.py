@@ -6,7 +6,6 @@ import contextlib
 import ctypes
 import os
 import sys
-import threading
 from typing import Any
 
 import slotcast
@@ -47,22 +46,18 @@ def beside_an_exporter(collector: str, *steps: str) -> None:
 
 
 def at_exit(api: str) -> None:
-    """Any version of Python is made to behave like 3.12, which starts no thread at exit."""
-    vars(slotcast._cluster)["_STARTS_NO_THREADS_AT_EXIT"] = True
-
-    def refuse(*_: object) -> None:
-        raise RuntimeError("can't create new thread at interpreter shutdown")
-
     async def connect() -> Any:
         return (await slotcast.aio.connect(addresses, lazy=api != "late")).queue(name)
+
+    async def connect_and_add() -> None:
+        await (await connect()).add(1)
 
     if api == "threads":
         atexit.register(slotcast.connect(addresses, lazy=True).queue(name).add, 1)
     elif api == "asyncio":
         atexit.register(lambda queue: asyncio.run(queue.add(1)), asyncio.run(connect()))
     else:
-        atexit.register(lambda: asyncio.run(connect()))
-    atexit.register(setattr, threading.Thread, "start", refuse)
+        atexit.register(lambda: asyncio.run(connect_and_add()))
 
 
 def frozen() -> None:

@@ -57,8 +57,9 @@ def test_the_first_call_of_a_lazy_client_may_come_at_exit(client: Client, addres
     assert client.command("XLEN", name) == 1
 
 
-def test_a_connect_without_threads_raises_and_does_not_crash(addresses: str, name: str) -> None:
-    assert "RuntimeError: can't create new thread" in run("at_exit", addresses, name, "late")
+def test_a_client_may_connect_at_exit(client: Client, addresses: str, name: str) -> None:
+    assert "Traceback" not in run("at_exit", addresses, name, "late")
+    assert client.command("XLEN", name) == 1
 
 
 def test_a_blocking_client_works_under_a_frozen_clock(client: Client, addresses: str, name: str) -> None:

@@ -5,10 +5,13 @@ from psycopg.conninfo import conninfo_to_dict
 ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
 INSTALLED_APPS = ["shop"]
 ROOT_URLCONF = "shop.urls"
-DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 DEFAULT_FROM_EMAIL = "shop@example.com"
-EMAIL_HOST = "127.0.0.1"
-EMAIL_PORT = int(os.environ.get("SMTP_PORT", "1025"))
+MAILERS = {
+    "default": {
+        "BACKEND": "django.core.mail.backends.smtp.EmailBackend",
+        "OPTIONS": {"host": "127.0.0.1", "port": int(os.environ.get("SMTP_PORT", "1025"))},
+    }
+}
 SLOTCAST_URL = os.environ.get("SLOTCAST_URL", "127.0.0.1:7101")
 
 options = conninfo_to_dict(os.environ["DATABASE_URL"])

@@ -16,7 +16,7 @@ def sign_up(request):
             customer = Customer.objects.create(email=email)
             mail.add_in_transaction(connection, {"customer": customer.pk, "subject": "Welcome"})
             customer.full_clean()  # An error here rolls back the customer and the job.
-    except (DataError, IntegrityError, ValidationError):
+    except DataError, IntegrityError, ValidationError:
         return JsonResponse({"error": "the address is taken or not valid"}, status=400)
     return JsonResponse({"customer": customer.pk}, status=201)
 

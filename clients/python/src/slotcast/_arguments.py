@@ -34,7 +34,7 @@ def encode_fields(fields: Mapping[str, Word]) -> list[bytes]:
         for name, value in fields.items():
             words.append(name.encode() if type(name) is str else encode(name))
             words.append(value if type(value) is bytes else value.encode() if type(value) is str else encode(value))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         pass  # the slow way escapes surrogates, and names the field in an error
     else:
         return words

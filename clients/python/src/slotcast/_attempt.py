@@ -3,7 +3,7 @@
 import asyncio
 import contextvars
 import threading
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from . import _clock
 from ._arguments import decode
@@ -11,10 +11,8 @@ from ._errors import SlotcastError, log
 from ._generated.job_options import OWN_FIELDS
 from ._generated.stream_pb2 import PackedFields
 from ._generated.work_pb2 import JobOutcome, LeasedJob
-
-if TYPE_CHECKING:
-    from ._journal import Journal
-    from ._work_call import WorkCall
+from ._journal import Journal
+lazy from ._work_call import WorkCall  # which imports this module
 
 LostReason = Literal["timeout", "removed", "lost", "closed"]
 _LOSSES = {
@@ -43,7 +41,7 @@ def explain_loss(reason: str) -> str:
 class Lease:
     """What the jobs of one message share. Each read of a message's field would make a new object."""
 
-    def __init__(self, call: "WorkCall", job: LeasedJob) -> None:
+    def __init__(self, call: WorkCall, job: LeasedJob) -> None:
         self.call = call
         self.queue = call.names[job.queue]
         self.tenant = job.tenant or None
@@ -126,7 +124,7 @@ class Attempt:
         return {name: decode(lease.values[place]) for name, place in reversed(names) if name not in OWN_FIELDS}
 
 
-def attempts_of(call: "WorkCall", job: LeasedJob) -> list[Attempt]:
+def attempts_of(call: WorkCall, job: LeasedJob) -> list[Attempt]:
     lease = Lease(call, job)
     if job.HasField("series"):
         return _of_series(lease, job)

@@ -80,7 +80,7 @@ class Batch:
         """Whether it is certain that no attempt so far can store it."""
         return not self.progress.doubt_since and not (self.attempt and self.attempt.sent_at)
 
-    def argv(self, key: bytes, before: "Batch | None") -> list[bytes]:
+    def argv(self, key: bytes, before: Batch | None) -> list[bytes]:
         head = self._head
         if not self._is_many:
             return [b"XADD", key, *head, *self.entries[0].fields]

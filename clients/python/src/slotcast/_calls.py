@@ -4,16 +4,13 @@ import asyncio
 import contextlib
 import inspect
 import itertools
-import sys
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from threading import get_ident
-from typing import Any, Never, Protocol, TypeVar
+from typing import Any, Never, Protocol
 
 from ._errors import ClosedError, DeadlineError, InDoubtError, log
 
-Method = TypeVar("Method", bound=Callable[..., Any])
-Result = TypeVar("Result")
-Pending = Coroutine[Any, Any, Result]
+type Pending[Result] = Coroutine[Any, Any, Result]
 
 CLOSE_SECONDS = 10.0
 # A task starts in the next iteration of the loop. Each wrapper such as `wait_for` may add one.
@@ -138,18 +135,18 @@ class Calls:
                 done.set()
 
 
-def eager(method: Method) -> Method:
+def eager[Method: Callable[..., Any]](method: Method) -> Method:
     """Marks a method that reads its arguments at once and returns a coroutine, so that mocks take it for async."""
-    if sys.version_info >= (3, 12):
-        inspect.markcoroutinefunction(method)
-    else:  # only `inspect` reads this flag, since the bytecode decides what a call returns
-        method.__code__ = method.__code__.replace(co_flags=method.__code__.co_flags | inspect.CO_COROUTINE)
-    return method
+    return inspect.markcoroutinefunction(method)
 
 
 async def raising(error: Exception) -> Never:
     """The error of an `eager` method arises where its call is awaited."""
     raise error
+
+
+async def complete(result: object | Awaitable[object]) -> object:
+    return await result if inspect.isawaitable(result) else result
 
 
 def require_loop(own: asyncio.AbstractEventLoop | None) -> asyncio.AbstractEventLoop:

@@ -26,7 +26,7 @@ from ._command import Command, size_of, value_of
 from ._consumer import Consumer, unique_name
 from ._duplex import HEARTBEAT
 from ._generated.consume_pb2 import ConsumeOpen
-from ._job import Data, Format, Job, Propagator
+from ._job import Format, Job, Propagator
 from ._link import Closable, Link
 from ._middleware import Chain, Middleware
 from ._opening import Opening
@@ -89,7 +89,7 @@ class Client(Closable):
     @overload
     def queue(self, name: Name, *, remember_ids: Duration | None = ..., partitions: int | None = ...) -> Queue[Any]: ...
     @overload
-    def queue(
+    def queue[Data](
         self,
         name: Name,
         *,
@@ -348,9 +348,7 @@ def connect(
         _process.notice_fork()
         link = Link(cluster := Cluster(target), limit, chain)
         try:
-            if is_lazy:
-                cluster.prepare_for_exit()
-            else:
+            if not is_lazy:
                 await cluster.discover(patience)
         except BaseException:
             await cluster.close()

@@ -3,9 +3,8 @@
 import asyncio
 import contextlib
 import copy
-import sys
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import grpc
 from google.protobuf.message import Message
@@ -20,13 +19,10 @@ from ._retry import Backoff, failure_of_status
 from ._slots import SlotMap
 from ._target import DEFAULT_PORT, Target
 
-Response = TypeVar("Response", bound=Message)
-
 DIALLING = (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING)
 # Seconds. A dial of a machine or a pod that is gone gets no answer at all, so a call waits for it only this long.
 _DIAL_PATIENCE = 1.0
 _POLL_SECONDS = 0.01
-_STARTS_NO_THREADS_AT_EXIT = sys.version_info[:2] == (3, 12)
 _REDIS_PORTS = (":6379", ":7001", ":7002", ":7003")
 _OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -54,7 +50,7 @@ class Cluster:
         self._pems = target.tls._pems() if target.tls else None
         self._begin(target.addresses, is_closed=False)
 
-    def successor(self, is_closed: bool) -> "Cluster":
+    def successor(self, is_closed: bool) -> Cluster:
         """Serves a forked child. It also asks the nodes that are known by now, since the seeds may be gone."""
         successor = copy.copy(self)
         successor._begin(tuple(dict.fromkeys([*self.slots.addresses, *self._given])), is_closed)
@@ -66,16 +62,9 @@ class Cluster:
         self.calls = Calls(is_closed)
         self._seeds = seeds
         self._channels: dict[str, grpc.aio.Channel] = {}
-        self._spare: grpc.aio.Channel | None = None
         self._is_closed = is_closed
         self._is_discovered = False
         self._discovery: asyncio.Task[None] | None = None
-
-    def prepare_for_exit(self) -> None:
-        """The first call of a lazy client may come from `atexit`. An unused channel keeps gRPC's thread ready."""
-        if _STARTS_NO_THREADS_AT_EXIT and not isinstance(open_channel := _process.own_grpc(), Exception):
-            _process.check_threads()
-            self._spare = open_channel(self._seeds[0], [], None)
 
     async def discover(self, timeout: float | None) -> None:
         """Asks all seeds at once, so that a hung one costs no time."""
@@ -96,18 +85,20 @@ class Cluster:
             text += f" (that looks like a Redis port; the gRPC port is {DEFAULT_PORT} by default)"
         raise ConnectError(f"no cluster answers: {text}")
 
-    def call(self, address: str, method: str, response: type[Message]) -> "grpc.aio.StreamStreamCall[Any, Any]":
+    def call(self, address: str, method: str, response: type[Message]) -> grpc.aio.StreamStreamCall[Any, Any]:
         begin = self._channel(address).stream_stream(f"/slotcast.v1.{method}", _serialize, response.FromString)
         return begin(metadata=self._metadata)
 
-    async def ask(self, address: str, method: str, request: Message, response: type[Response]) -> Response:
+    async def ask[Response: Message](
+        self, address: str, method: str, request: Message, response: type[Response]
+    ) -> Response:
         begin = self._channel(address).unary_unary(f"/slotcast.v1.{method}", _serialize, response.FromString)
         task = asyncio.current_task()
         assert task
         cancels = task.cancelling()
         try:
             answer: Response = await begin(request, metadata=self._metadata)
-        except (asyncio.CancelledError, grpc.aio.AioRpcError):
+        except asyncio.CancelledError, grpc.aio.AioRpcError:
             # A call that fails just as it is cancelled swallows the cancellation.
             if task.cancelling() > cancels:
                 raise asyncio.CancelledError from None
@@ -134,7 +125,7 @@ class Cluster:
         if self._discovery:
             self._discovery.cancel()
             await asyncio.wait([self._discovery])
-        await asyncio.gather(*(channel.close(None) for channel in (*self._channels.values(), self._spare) if channel))
+        await asyncio.gather(*(channel.close(None) for channel in self._channels.values()))
 
     async def _discover_meanwhile(self) -> None:
         """Calls find their nodes by redirects until it ends, and report a refused login themselves."""
@@ -160,8 +151,6 @@ class Cluster:
     def _channel(self, address: str) -> grpc.aio.Channel:
         self.check_open()
         if address not in self._channels:
-            if _STARTS_NO_THREADS_AT_EXIT and not self._channels and not self._spare:
-                _process.check_threads()
             options: Options = [*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address)))]
             if self._pems and (host := address.rpartition(":")[0]).endswith("."):
                 options.append(("grpc.ssl_target_name_override", host[:-1]))  # TLS allows no final dot

@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable
-from typing import Generic, NoReturn, TypeVar
+from typing import NoReturn
 
 import grpc
 from google.protobuf.duration_pb2 import Duration
@@ -17,10 +17,8 @@ HEARTBEAT = Duration(seconds=1)
 PATIENCE = 2.5
 _TICK = 0.25
 
-Frame = TypeVar("Frame", bound=Message)
 
-
-class Duplex(Generic[Frame]):
+class Duplex[Frame: Message]:
     def __init__(self, cluster: Cluster, address: str, method: str, response: type[Frame], patience: float) -> None:
         self.address = address
         self._cluster = cluster

@@ -24,7 +24,7 @@ _RENEWALS_A_LEASE = 3
 class Held:
     """One delivery of an entry."""
 
-    def __init__(self, holdings: "Holdings", consumed: ConsumedEntry) -> None:
+    def __init__(self, holdings: Holdings, consumed: ConsumedEntry) -> None:
         self.holdings = holdings
         self.id = consumed.entry.id
         self.fields: dict[str, bytes] = {}

@@ -5,7 +5,7 @@ import inspect
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any, ClassVar, Generic, Protocol, TypeVar, Unpack
+from typing import Any, ClassVar, Protocol, Unpack
 
 from . import _json, _models
 from ._arguments import Duration, Name, decode, encode
@@ -14,9 +14,6 @@ from ._errors import UnrecoverableError, log, text_of
 from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
 from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, results_of, signal_of
-
-Data = TypeVar("Data")
-AnyJob = TypeVar("AnyJob")
 
 # Nodes look for `traceparent` among the last four fields.
 _LAST_FIELDS = ("traceparent", "tracestate", "baggage")
@@ -34,7 +31,7 @@ class Propagator(Protocol):
 
 
 @dataclass(frozen=True)
-class BaseJob(Generic[Data]):
+class BaseJob[Data]:
     """The attributes that a job has both in the blocking client and in the client for asyncio."""
 
     data: Data
@@ -82,7 +79,7 @@ class BaseJob(Generic[Data]):
 
 
 @dataclass(frozen=True)
-class Job(BaseJob[Data]):
+class Job[Data](BaseJob[Data]):
     """One attempt of a job, as a worker passes it to your handler."""
 
     lost: asyncio.Event
@@ -199,7 +196,7 @@ class DeadLetter:
     """The tenant that the job was added with, or `None`."""
 
 
-class Format(Generic[Data]):
+class Format[Data]:
     """Writes and reads the fields of a queue's entries."""
 
     def __init__(self, validator: Callable[[Any], Data] | None, propagator: Propagator | None) -> None:
@@ -227,7 +224,7 @@ class Format(Generic[Data]):
             carrier = _merge(carrier, of_middleware)
         return [encode(word) for pair in carrier.items() if pair[0] not in OWN_FIELDS for word in pair]
 
-    def read(self, attempt: Attempt, kind: type[AnyJob]) -> AnyJob:
+    def read[AnyJob](self, attempt: Attempt, kind: type[AnyJob]) -> AnyJob:
         """Raises UnrecoverableError if no handler could use the entry."""
         try:
             data = _json.load(attempt.data)
@@ -255,7 +252,7 @@ class Format(Generic[Data]):
     def _read_context(self, attempt: Attempt, propagator: Propagator) -> object:
         try:
             return propagator.extract(attempt.further_fields())
-        except (Exception, SystemExit):
+        except Exception, SystemExit:
             log.exception("the trace context of %s is unreadable", attempt)
             return None
 

@@ -324,5 +324,5 @@ def _seconds(duration: Duration) -> float:
 def _time(time: Timestamp) -> datetime | None:
     try:
         return time.ToDatetime(UTC) if time.ByteSize() else None
-    except (OverflowError, ValueError):  # an entry's ID may lie beyond the year 9999
+    except OverflowError, ValueError:  # an entry's ID may lie beyond the year 9999
         return None

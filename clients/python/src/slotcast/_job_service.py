@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable
 import grpc
 from google.protobuf.message import Message
 
-from ._cluster import DIALLING, Cluster, Response
+from ._cluster import DIALLING, Cluster
 from ._duplex import PATIENCE
 from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyRequest, GetTopologyResponse
@@ -62,7 +62,7 @@ class Route:
         return self.cluster.unreached.explain(address, text) + hint
 
 
-async def ask(
+async def ask[Response: Message](
     route: Route,
     method: str,
     request: Message,

@@ -17,9 +17,9 @@ from typing import Any, Literal, Protocol, TypedDict
 
 from . import _json
 from ._arguments import Duration, Name, check_callable, milliseconds, seconds
+from ._calls import complete
 from ._errors import Parked, ReplyError, UnrecoverableError
 from ._generated.work_pb2 import CellAnswer, CellRequest
-from ._middleware import complete
 from ._new_job import NewJob
 from ._process import end_if_child
 from ._settings import refuse_options
@@ -192,7 +192,7 @@ class Journal:
                 with self._inside_step():
                     result = await complete(function())
                 answer = _checked(await asyncio.wrap_future(self._store(request, result)))
-        except (KeyboardInterrupt, GeneratorExit):
+        except KeyboardInterrupt, GeneratorExit:
             raise
         except BaseException as error:
             end_if_child(self._pid, error)

@@ -45,7 +45,7 @@ class Lanes(dict[bytes, "Lane"]):
         self._loop = self._loop or self._find_loop()
         return self._loop
 
-    def __missing__(self, key: bytes) -> "Lane":
+    def __missing__(self, key: bytes) -> Lane:
         return self.setdefault(key, Lane(self, key))
 
     def turn_after(self, key: bytes | None) -> asyncio.Future[object] | None:

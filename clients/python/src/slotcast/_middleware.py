@@ -3,19 +3,18 @@
 import contextlib
 import contextvars
 import inspect
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from ._calls import complete
 from ._errors import log
-
-if TYPE_CHECKING:
-    from ._job import BaseJob
-    from ._journal import Journal
-    from ._new_job import NewJob
-    from ._router import Added
+from ._job import BaseJob
+from ._journal import Journal
+from ._new_job import NewJob
+from ._router import Added
 
 Handler = Callable[[Any], object]
 
@@ -29,14 +28,14 @@ class Adding:
 
     queue: str
     """The name of the queue to which the job is added."""
-    job: "NewJob"
+    job: NewJob
     """The job's data and options."""
     fields: dict[str, str] = field(default_factory=dict)
     """Up to 64 additional fields to store with the job, which a middleware may set before its `yield`.
 
     A schedule does not store them.
     """
-    added: "Added | None" = None
+    added: Added | None = None
     """The result of the add, once the job is stored. It stays `None` for a child, which the cluster adds later."""
     address: str = ""
     """The first address that the client was given, as `host:port`."""
@@ -46,7 +45,7 @@ class Adding:
 class Handling:
     """An attempt of a job, as `Middleware.handling` receives it."""
 
-    job: "BaseJob[Any]"
+    job: BaseJob[Any]
     """The job that the handler receives."""
     group: str
     """The name of the worker's group."""
@@ -124,7 +123,7 @@ class Chain:
                 run(handling, depth + 1)
             inner.raise_again()
 
-        def wrapped(job: "BaseJob[Any]") -> object:
+        def wrapped(job: BaseJob[Any]) -> object:
             run(handling := Handling(job, group, job._fields(), address=self.address), 0)
             return handling.result
 
@@ -155,7 +154,7 @@ class Chain:
                         await run(handling, depth + 1)
             inner.raise_again()
 
-        async def wrapped(job: "BaseJob[Any]") -> object:
+        async def wrapped(job: BaseJob[Any]) -> object:
             await run(handling := Handling(job, group, job._fields(), address=self.address), 0)
             return handling.result
 
@@ -224,7 +223,7 @@ class _Witness:
     def __init__(self, handling: Handling) -> None:
         self._attempt = handling.job._attempt
 
-    def __enter__(self) -> "_Witness":
+    def __enter__(self) -> _Witness:
         return self
 
     def __exit__(self, _: object, error: BaseException | None, frames: object) -> None:
@@ -237,11 +236,7 @@ class _Witness:
             raise self._error
 
 
-async def complete(result: object | Awaitable[object]) -> object:
-    return await result if inspect.isawaitable(result) else result
-
-
-def _journal_of(handling: Handling) -> "Journal | None":
+def _journal_of(handling: Handling) -> Journal | None:
     """A journal settles inside of the middleware, which then sees Parked, whatever the handler has made of it."""
     return attempt.journal if (attempt := handling.job._attempt) else None
 

@@ -7,7 +7,6 @@ from datetime import datetime
 from typing import Any
 
 from ._arguments import Duration, milliseconds
-from ._calls import Method
 from ._generated import job_pb2
 from ._generated.job_options import EntryKeywords, EntryOptions
 from ._settings import refuse_options
@@ -59,7 +58,7 @@ def check_keywords(function: str, known: Any, misplaced: tuple[object, ...], giv
         refuse_options(function, [name for name in given if name not in known.__optional_keys__])
 
 
-def showing_keywords(known: Any) -> Callable[[Method], Method]:
+def showing_keywords[Method: Callable[..., Any]](known: Any) -> Callable[[Method], Method]:
     """Lists the keys of a TypedDict in the signature of a method that unpacks it, for `help` and for mocks."""
 
     def show(method: Method) -> Method:

@@ -1,14 +1,12 @@
 """The result of a call that serves both `await` and `async with`."""
 
 from collections.abc import Callable, Coroutine, Generator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._link import Closable
 
-Opened = TypeVar("Opened", bound=Closable)
 
-
-class Opening(Generic[Opened]):
+class Opening[Opened: Closable]:
     def __init__(self, open: Callable[[], Coroutine[Any, Any, Opened]]) -> None:
         self._open = open
 

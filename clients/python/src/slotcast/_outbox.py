@@ -12,10 +12,11 @@ from typing import Any
 from . import _json
 from ._adding import Adder
 from ._arguments import text_name
+from ._calls import complete
 from ._generated.job_options import FURTHER_FIELDS_MAX, OPTION_OF_FIELD
 from ._job_info import JobInfo
 from ._job_name import JobName, require_workers, tenant_of
-from ._middleware import Adding, Chain, OpenAdding, complete
+from ._middleware import Adding, Chain, OpenAdding
 from ._new_job import NewJob
 from ._partitions import Locator
 from ._router import Added

@@ -6,11 +6,9 @@ The loop runs all ready tasks before it looks at the network, so many short bloc
 import asyncio
 import types
 from collections.abc import Coroutine, Generator
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _clock
-
-Result = TypeVar("Result")
 
 _BUSY_SECONDS_MAX = 0.1
 # A frame takes several turns of the loop, and one of gRPC's threads.
@@ -24,7 +22,7 @@ class Pacer:
         self._pause: asyncio.Task[None] | None = None
 
     @types.coroutine
-    def run(self, work: Coroutine[Any, Any, Result]) -> Generator[Any, None, Result]:
+    def run[Result](self, work: Coroutine[Any, Any, Result]) -> Generator[Any, None, Result]:
         """Like `await work`, but it begins and resumes only outside a pause."""
         thrown: BaseException | None = None
         awaited: tuple[object, ...] = ()

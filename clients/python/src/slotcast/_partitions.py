@@ -12,7 +12,7 @@ from weakref import WeakValueDictionary
 from google.protobuf.message import Message
 
 from ._arguments import text_name, whole
-from ._cluster import Cluster, Response
+from ._cluster import Cluster
 from ._errors import DeadlineError, ReplyError
 from ._generated.job_service_pb2 import JobServiceLocateRequest, JobServiceLocateResponse
 from ._job_service import Route, ask
@@ -72,7 +72,9 @@ class Locator:
     def route(self) -> Route:
         return Route(self._directory.cluster, None if self.declared or self.known.keys else self.key)
 
-    async def ask(self, method: str, request: Message, response: type[Response], **how: Any) -> Response:
+    async def ask[Response: Message](
+        self, method: str, request: Message, response: type[Response], **how: Any
+    ) -> Response:
         return await ask(self.route(), method, request, response, self._directory.deadline, **how)
 
     async def declare(self) -> None:

@@ -74,12 +74,6 @@ def channel_opener() -> OpenChannel:
     return open_shared_channel
 
 
-def check_threads() -> None:
-    """Raises RuntimeError if no thread can start, as at the exit of Python 3.12. gRPC would crash the process."""
-    (thread := threading.Thread(name="slotcast-check")).start()
-    thread.join()
-
-
 def refuse_inherited(pid: int, what: str) -> None:
     if pid != os.getpid():
         raise RuntimeError(f"this {what} belongs to the process {pid}: only clients and queues work after a fork")

@@ -10,7 +10,7 @@ import re
 import uuid
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, MutableSequence
 from datetime import datetime
-from typing import Any, Generic, Literal, Never, Unpack, cast
+from typing import Any, Literal, Never, Unpack, cast
 
 from google.protobuf.message import Message
 
@@ -18,13 +18,12 @@ from . import _clock, _dead_letters, _json
 from ._adding import LATER, REMEMBER_DEFAULT, Adder
 from ._arguments import Duration, Name, decode, flag, milliseconds, name_of, names_of, seconds, text_name, whole
 from ._calls import Pending, eager, raising
-from ._cluster import Response
 from ._duplex import PATIENCE
 from ._errors import DeadlineError, JobError, ReplyError, SlotcastError, log
 from ._generated import job_service_pb2 as wire
 from ._generated.job_options import RunKeywords
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
-from ._job import Data, DeadLetter, Format, Job
+from ._job import DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, TenantInfo, read_job, read_queue, read_result, read_tenant
 from ._job_name import JobName, group_of, require_workers, selector_of, tenant_of
 from ._link import Link
@@ -51,7 +50,7 @@ _SIGNALS_VERSION = 16
 SignalOutcome = Literal["accepted", "duplicate", "late"]
 
 
-class Queue(Generic[Data]):
+class Queue[Data]:
     """A named queue of jobs, which `Client.queue` returns.
 
     Several methods take a `job`. That can be the job's `id`, the entry ID that `add` has returned, a result of
@@ -596,7 +595,9 @@ class Queue(Generic[Data]):
             return isinstance(error, ReplyError) and error.reason == "JOB_NEEDS_ID"
         return job is not None and job.state not in ("done", "dead")
 
-    async def _ask(self, method: str, request: Message, response: type[Response], **how: Any) -> Response:
+    async def _ask[Response: Message](
+        self, method: str, request: Message, response: type[Response], **how: Any
+    ) -> Response:
         await self._locator.declare()
         return await self._locator.ask(method, request, response, **how)
 

@@ -71,7 +71,7 @@ class _Order:
 class Addition(Entry):
     """A job. Its outcome is an `Added`, an error, or None if it was not sent because another job of its call failed."""
 
-    router: "_Router"
+    router: _Router
     number: int
     prefix: str
     id: bytes | None

@@ -27,7 +27,7 @@ class Attempt:
 
     __slots__ = ("_session", "address", "expires", "on_end", "sent_at", "tag")
 
-    def __init__(self, session: "Session", tag: int, on_end: OnEnd, expires: float) -> None:
+    def __init__(self, session: Session, tag: int, on_end: OnEnd, expires: float) -> None:
         self._session = session
         self.address = session.address
         self.tag = tag

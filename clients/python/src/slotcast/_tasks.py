@@ -6,12 +6,13 @@ from typing import Any
 
 from ._arguments import check_callable
 from ._attempt import Attempt, released
+from ._calls import complete
 from ._errors import UnrecoverableError, is_retry_later, log
 from ._generated.work_pb2 import JobOutcome
 from ._handling import Formats, OnFailure, Runner, log_failure, raised, returned, unreadable
 from ._job import Job
 from ._link import Link
-from ._middleware import Handler, complete
+from ._middleware import Handler
 from ._process import end_if_child
 
 # Seconds in which a handler that watches `lost` can end by itself.

@@ -5,7 +5,6 @@ from typing import Any, Unpack, overload
 
 from .. import _client
 from .._arguments import Duration, Name
-from .._job import Data
 from .._settings import GROUP, QueueSettings
 from .jobs import Job, Queue, Worker, run_shift, start_worker
 from .loop import Closing, background, blocking, call, facing, facing_function
@@ -39,7 +38,7 @@ class Client(Closing[_client.Client]):
     @overload
     def queue(self, name: Name, *, remember_ids: Duration | None = ..., partitions: int | None = ...) -> Queue[Any]: ...
     @overload
-    def queue(
+    def queue[Data](
         self,
         name: Name,
         *,

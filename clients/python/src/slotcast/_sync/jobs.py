@@ -14,7 +14,7 @@ from .._attempt import Attempt, released
 from .._errors import UnrecoverableError, is_retry_later, log
 from .._generated.work_pb2 import JobOutcome
 from .._handling import OnFailure, log_failure, raised, returned, unreadable
-from .._job import BaseJob, Data
+from .._job import BaseJob
 from .._job_info import JobInfo, JobState, TenantInfo
 from .._job_name import JobName
 from .._journal import ChildKeywords, QueueHandle, answer_in_thread, results_of, signal_of
@@ -32,7 +32,7 @@ _NEEDS_AIO = "an async handler needs slotcast.aio.connect()"
 
 
 @dataclass(frozen=True)
-class Job(BaseJob[Data]):
+class Job[Data](BaseJob[Data]):
     """One attempt of a job, as a worker passes it to your handler."""
 
     lost: threading.Event
@@ -142,7 +142,7 @@ class Worker(Rooted[_worker.Worker], Closing[_worker.Worker]):
         run_shift(_worker.Shift([self._core], timeout))
 
 
-class Queue(Face[_queue.Queue[Data]]):
+class Queue[Data](Face[_queue.Queue[Data]]):
     """A named queue of jobs, which `Client.queue` returns.
 
     Several methods take a `job`. That can be the job's `id`, the entry ID that `add` has returned, a result of

@@ -7,16 +7,10 @@ import inspect
 import os
 import threading
 from collections.abc import Awaitable, Callable
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+from typing import Any, Concatenate, Self
 
 from .. import _clock, _process
-from .._calls import Method
 from .._link import Closable
-
-Core = TypeVar("Core")
-ClosableCore = TypeVar("ClosableCore", bound=Closable)
-Result = TypeVar("Result")
-Params = ParamSpec("Params")
 
 
 class _Background:
@@ -75,12 +69,12 @@ def call(function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
         future.cancel()  # after KeyboardInterrupt
 
 
-class Face(Generic[Core]):
+class Face[Core]:
     def __init__(self, core: Core) -> None:
         self._core = core
 
 
-class Rooted(Face[Core]):
+class Rooted[Core](Face[Core]):
     """The face of something that runs, and so stays in its process at a fork."""
 
     def __init__(self, core: Core) -> None:
@@ -92,7 +86,7 @@ class Rooted(Face[Core]):
         return self._own
 
 
-class Closing(Face[ClosableCore]):
+class Closing[Core: Closable](Face[Core]):
     def __enter__(self) -> Self:
         return self
 
@@ -100,14 +94,14 @@ class Closing(Face[ClosableCore]):
         call(self._core.close)
 
 
-def blocking(
+def blocking[Core, **Params, Result](
     method: Callable[Concatenate[Core, Params], Awaitable[Result]],
 ) -> Callable[Concatenate[Face[Core], Params], Result]:
     """A method of a face that waits for this method of its core."""
     return facing(method, lambda result: result)
 
 
-def facing(
+def facing[Core, **Params, Result](
     method: Callable[Concatenate[Core, Params], object], face: Callable[[Any], Result]
 ) -> Callable[Concatenate[Face[Core], Params], Result]:
     """Like `blocking`, for a method whose result needs a face too."""
@@ -118,20 +112,22 @@ def facing(
     return _named_after(method, wait)
 
 
-def like(
+def like[Core, **Params, Result](
     method: Callable[Concatenate[Core, Params], Awaitable[Result]],
 ) -> Callable[[Callable[..., Result]], Callable[Concatenate[Face[Core], Params], Result]]:
     """Gives a method of a face the signature and the docstring of this method of its core."""
     return lambda own: _named_after(method, own)
 
 
-def _named_after(method: Callable[..., object], own: Method) -> Method:
+def _named_after[Method: Callable[..., Any]](method: Callable[..., object], own: Method) -> Method:
     """The attributes of `method` stay behind, since they may mark it as a coroutine function."""
     functools.update_wrapper(own, method, updated=())
     return own
 
 
-def facing_function(function: Callable[Params, object], face: Callable[[Any], Result]) -> Callable[Params, Result]:
+def facing_function[**Params, Result](
+    function: Callable[Params, object], face: Callable[[Any], Result]
+) -> Callable[Params, Result]:
     @functools.wraps(function)
     def wait(*args: Params.args, **options: Params.kwargs) -> Result:
         return face(call(function, *args, **options))

@@ -15,7 +15,7 @@ from .._handling import Runner, raised
 class Threads(Runner):
     """Grows to as many threads as jobs run at once."""
 
-    def __init__(self, handle: Callable[[Attempt, "Threads"], JobOutcome]) -> None:
+    def __init__(self, handle: Callable[[Attempt, Threads], JobOutcome]) -> None:
         self._handle = handle
         self._loop = asyncio.get_running_loop()
         self._waiting: queue.SimpleQueue[Attempt | None] = queue.SimpleQueue()

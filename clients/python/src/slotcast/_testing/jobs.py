@@ -9,7 +9,7 @@ from typing import Any, Self, get_args
 from .. import _job, _json
 from .._arguments import text_name, whole
 from .._attempt import LostReason
-from .._job import BaseJob, Data
+from .._job import BaseJob
 from .._sync.jobs import Job
 from .journal import Asked, TestJournal
 
@@ -17,7 +17,7 @@ _ENTRY_ID = "1-0"
 
 
 @dataclass(frozen=True)
-class _Recording(BaseJob[Data]):
+class _Recording[Data](BaseJob[Data]):
     __test__ = False  # pytest would collect the subclasses for their names
 
     reported: list[Any] = field(default_factory=list, kw_only=True)
@@ -57,7 +57,7 @@ class _Recording(BaseJob[Data]):
 
 
 @dataclass(frozen=True)
-class TestJob(Job[Data], _Recording[Data]):
+class TestJob[Data](Job[Data], _Recording[Data]):
     """A job for the unit test of a blocking handler, which `job` returns."""
 
     def progress(self, value: object) -> None:
@@ -71,7 +71,7 @@ class TestJob(Job[Data], _Recording[Data]):
 
 
 @dataclass(frozen=True)
-class AioTestJob(_job.Job[Data], _Recording[Data]):
+class AioTestJob[Data](_job.Job[Data], _Recording[Data]):
     """A job for the unit test of an asyncio handler, which `aio_job` returns."""
 
     async def progress(self, value: object) -> None:
@@ -85,7 +85,7 @@ class AioTestJob(_job.Job[Data], _Recording[Data]):
         self.lost.set()
 
 
-def job(
+def job[Data](
     data: Data,
     *,
     id: str = _ENTRY_ID,
@@ -123,7 +123,7 @@ def job(
     return made._given(signals, children)
 
 
-def aio_job(
+def aio_job[Data](
     data: Data,
     *,
     id: str = _ENTRY_ID,
