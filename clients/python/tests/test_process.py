@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -37,6 +38,18 @@ else:
         client.queue(sys.argv[2]).work(handle).run()
 """
 
+POOL = """
+import multiprocessing, sys, slotcast
+queue = slotcast.connect(sys.argv[1]).queue(sys.argv[2])
+
+def add(data):
+    return queue.add(data)
+
+if __name__ == "__main__":
+    with multiprocessing.get_context(sys.argv[3]).Pool(2) as pool:
+        pool.map(add, range(4))
+"""
+
 
 @pytest.mark.parametrize("api", ["threads", "asyncio"])
 def test_a_handler_may_fork(client: slotcast.Client, addresses: str, name: str, api: str) -> None:
@@ -46,6 +59,15 @@ def test_a_handler_may_fork(client: slotcast.Client, addresses: str, name: str, 
     ended = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=30)
     assert (ended.returncode, ended.stdout) == (0, "45 -15 3\n" * 10), ended.stderr
     assert client.queue(name).describe().counts["done"] == 10
+
+
+@pytest.mark.parametrize("method", ["forkserver", "spawn"])
+def test_a_pool_may_use_a_global_client(
+    client: slotcast.Client, addresses: str, name: str, method: str, tmp_path: Path
+) -> None:
+    (program := tmp_path / "pool.py").write_text(POOL)
+    subprocess.run([sys.executable, program, addresses, name, method], check=True, timeout=30)
+    assert client.command("XLEN", name) == 4
 
 
 def test_gevent_is_named(addresses: str, monkeypatch: pytest.MonkeyPatch) -> None:
