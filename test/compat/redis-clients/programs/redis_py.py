@@ -65,8 +65,7 @@ def equal(found, expected):
 class Ear:
     """Listens in a thread of its own, and subscribes anew after an error or when the server ends a subscription.
 
-    redis-py would move sharded subscriptions in a second thread, on the connections that this thread reads. One
-    thread may then take the other's reply, or subscribe before the other has logged in. So that thread is off."""
+    If a node fails, redis-py raises no error for its sharded subscriptions, and moves them in a second thread."""
 
     def __init__(self, channels=(), patterns=(), shards=()):
         self.channels, self.patterns, self.shards = channels, patterns, shards
@@ -86,7 +85,6 @@ class Ear:
         while True:
             try:
                 with client.pubsub(ignore_subscribe_messages=False) as pubsub:
-                    pubsub.on_slots_changed = lambda: None
                     self.subscribe(pubsub)
                     self.read(pubsub)
             except Exception as error:  # AttributeError, when a failed command has closed the connection

@@ -1,7 +1,7 @@
 """Celery, with the server as its broker and as the store of its results."""
 
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from celery import Celery, chain, chord, group
 
@@ -78,7 +78,7 @@ def results():
 def eta():
     start_worker(work)
     due = time.time() + 1
-    equal(noted.apply_async(["eta"], eta=datetime.fromtimestamp(due, timezone.utc)).get(PATIENCE), 1)
+    equal(noted.apply_async(["eta"], eta=datetime.fromtimestamp(due, UTC)).get(PATIENCE), 1)
     assert runs("eta")[0]["at"] >= due - 0.1, "the task ran early"
 
 

@@ -1,7 +1,7 @@
 """RQ, with its forking worker and its scheduler."""
 
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from rq import Queue, Retry, Worker
 from rq.exceptions import DuplicateJobError
@@ -57,8 +57,8 @@ def scheduler():
     start_worker(work)
     # RQ schedules in whole seconds.
     due = int(time.time()) + 2
-    job = queue.enqueue_at(datetime.fromtimestamp(due, timezone.utc), failing, "scheduled", 0)
-    later = queue.enqueue_at(datetime.fromtimestamp(due + 3600, timezone.utc), add, 0, 0)
+    job = queue.enqueue_at(datetime.fromtimestamp(due, UTC), failing, "scheduled", 0)
+    later = queue.enqueue_at(datetime.fromtimestamp(due + 3600, UTC), add, 0, 0)
     equal(ends(job), 1)
     assert runs("scheduled")[0]["at"] >= due, "the job ran early"
     equal(queue.scheduled_job_registry.get_job_ids(), [later.id])

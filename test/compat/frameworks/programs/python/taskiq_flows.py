@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import taskiq_redis as parts
 from taskiq import SimpleRetryMiddleware, TaskiqScheduler
@@ -81,7 +81,7 @@ async def retry():
 async def delay():
     broker, task = await serve(Lists, "delay")
     source = Schedules(*WHERE, prefix=f"{target.PREFIX}-schedule", **OPTIONS)
-    due = datetime.now(timezone.utc) + timedelta(seconds=2)
+    due = datetime.now(UTC) + timedelta(seconds=2)
     await task.schedule_by_time(source, due, "delayed", 0)
     scheduler = asyncio.create_task(run_scheduler_task(TaskiqScheduler(broker, [source]), interval=timedelta(seconds=1)))
     while not runs("delayed") or await source.get_schedules():
