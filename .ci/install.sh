@@ -23,11 +23,9 @@ install_debian_packages() {
   command -v zsh >/dev/null || wanted+=(zsh)
   command -v fish >/dev/null || wanted+=(fish)
   php --ri redis >/dev/null 2>&1 || wanted+=(php-cli php-redis)
-  /usr/bin/python3 -m pip --version >/dev/null 2>&1 || wanted+=(python3-pip)
   /usr/bin/python3 -c 'import google.protobuf' 2>/dev/null || wanted+=(python3-protobuf)
   if [[ -n ${1:-} ]]; then
     command -v zip >/dev/null || wanted+=(zip)
-    /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || wanted+=(python3-venv)
     command -v nats-server >/dev/null || wanted+=(nats-server)
     php test/compat/frameworks/programs/php/laravel_flows.php >/dev/null 2>&1 ||
       wanted+=(php-illuminate-queue php-illuminate-redis php-ramsey-uuid php-predis)

@@ -91,7 +91,7 @@ jobs:
         run: |
           git config --global --add safe.directory "$PWD"
           apt-get update
-          apt-get install -y docker.io docker-compose python3-venv
+          apt-get install -y docker.io docker-compose
           git clone --depth 1 --branch v3.6.0 https://github.com/etcd-io/raft "$ETCD_TRACES"
       - run: .github/start-docker
       - run: .ci/run "$STAGE"

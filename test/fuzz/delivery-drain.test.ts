@@ -5,12 +5,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import * as fc from 'fast-check'
 import { compareIds } from '../../src/machine/stream/stream-id.ts'
 import { Prng } from '../sim/prng.ts'
 import { deliveredOf, fieldOf, itemsOf, mapOf } from '../support/delivery/answers.ts'
 import { Leader } from '../support/delivery/leader.ts'
 import { IS_FULL } from '../support/full.ts'
+import { sample } from '../support/sample.ts'
 import { wire } from '../unit/machine/shard.ts'
 import { filled, writes } from './arguments.ts'
 
@@ -20,9 +20,9 @@ const STEPS = 150
 const WAIT_MS = 61_000
 
 /** On the stream `s`, and without recurring entries, which never end. */
-const COMMANDS = fc
-  .sample(writes, { seed: Number(SLOTCAST_SEED), numRuns: 6000 })
-  .filter(words => /^x/.test(words[0] ?? '') && words.includes('s') && !words.includes('EVERY'))
+const COMMANDS = sample(writes, { seed: Number(SLOTCAST_SEED), numRuns: 6000 }).filter(
+  words => /^x/.test(words[0] ?? '') && words.includes('s') && !words.includes('EVERY'),
+)
 
 function drain(leader: Leader, group: string): void {
   leader.run(`XGROUP CFGSET s ${group} PAUSE 0 RATE 0 0 LEASE 5`)
