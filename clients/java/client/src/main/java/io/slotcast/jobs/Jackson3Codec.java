@@ -42,6 +42,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.module.SimpleModule;
 import tools.jackson.databind.type.LogicalType;
+import tools.jackson.databind.util.ClassUtil;
 
 /** Has the rules of {@link Jackson2Codec}, with which it can share no classes of Jackson. Change both together. */
 final class Jackson3Codec implements Codec {
@@ -75,7 +76,8 @@ final class Jackson3Codec implements Codec {
       @Override
       public ValueDeserializer<?> modifyDeserializer(
           DeserializationConfig config, BeanDescription.Supplier bean, ValueDeserializer<?> own) {
-        return own.logicalType() == LogicalType.Float ? new FiniteValue(own) : own;
+        ValueDeserializer<?> checked = own.logicalType() == LogicalType.Float ? new FiniteValue(own) : own;
+        return bean.getType().isPrimitive() && ClassUtil.isJacksonStdImpl(own) ? new RequiredValue(checked) : checked;
       }
     }));
     var introspector = AnnotationIntrospector.pair(builder.annotationIntrospector(), new Guard(writeForeign));
@@ -224,6 +226,23 @@ final class Jackson3Codec implements Codec {
         throw DatabindException.from(parser, value + " is not a finite number");
       }
       return value;
+    }
+  }
+
+  /** Unlike Jackson 2, newer releases would pass 0 or false to a constructor for a primitive that is missing. */
+  private static final class RequiredValue extends DelegatingDeserializer {
+    RequiredValue(ValueDeserializer<?> own) {
+      super(own);
+    }
+
+    @Override
+    protected ValueDeserializer<?> newDelegatingInstance(ValueDeserializer<?> own) {
+      return new RequiredValue(own);
+    }
+
+    @Override
+    public Object getAbsentValue(DeserializationContext context) {
+      return getNullValue(context);
     }
   }
 

@@ -25,6 +25,8 @@ class JsonTest {
 
   record Mail(String to, int copies, Instant at) {}
 
+  record Parcel(double weight, boolean urgent, char mark) {}
+
   @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
   record Account(String userId) {}
 
@@ -61,6 +63,17 @@ class JsonTest {
       """)
   void dataIsNeverChangedToFit(String text, String why) {
     for (Json json : BOTH) fails(DataException.class, why, () -> read(json, text, Mail.class));
+  }
+
+  @ParameterizedTest
+  @CsvSource(delimiter = '|', textBlock = """
+      {"urgent":true,"mark":"x"}                | weight
+      {"weight":"NaN","urgent":true,"mark":"x"} | weight
+      {"weight":1.5,"mark":"x"}                 | urgent
+      {"weight":1.5,"urgent":true}              | mark
+      """)
+  void eachKindOfPrimitiveNeedsAValue(String text, String name) {
+    for (Json json : BOTH) fails(DataException.class, "at ." + name, () -> read(json, text, Parcel.class));
   }
 
   @Test
