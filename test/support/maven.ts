@@ -17,7 +17,7 @@ import { dirname, join } from 'node:path'
 import { withLock } from './lock.ts'
 
 /** The Java version in the poms. */
-const JAVA_MIN = 17
+const JAVA_MIN = 25
 const MAVEN = ['--quiet', '--batch-mode']
 /** Time for a build on a busy machine, with downloads. */
 const BUILD_MS_MAX = 300_000

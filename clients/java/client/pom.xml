@@ -10,10 +10,10 @@
   <artifactId>slotcast-client</artifactId>
 
   <properties>
-    <jackson.version>2.21.4</jackson.version>
-    <grpc.version>1.83.1</grpc.version>
-    <!-- That of grpc-java. Its stubs also run on the newer library that an application may choose, but not vice versa. -->
-    <protobuf.version>3.25.9</protobuf.version>
+    <jackson.version>2.23.1</jackson.version>
+    <grpc.version>1.86.0</grpc.version>
+    <!-- That of grpc-java. Stubs run only on a library that is at least as new, and an application's BOM chooses it. -->
+    <protoc.version>3.25.9</protoc.version>
   </properties>
 
   <dependencies>
@@ -31,6 +31,12 @@
       <groupId>io.grpc</groupId>
       <artifactId>grpc-stub</artifactId>
       <version>${grpc.version}</version>
+    </dependency>
+    <!-- The one that grpc-protobuf brings calls sun.misc.Unsafe, about which the JVM warns. -->
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+      <version>4.37.1</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
@@ -52,24 +58,24 @@
     <dependency>
       <groupId>io.opentelemetry</groupId>
       <artifactId>opentelemetry-api</artifactId>
-      <!-- Spring Boot 3.5 chooses this version, so the client may use nothing newer. -->
-      <version>1.49.0</version>
+      <!-- Spring Boot 3.5 chooses 1.49, so the client may call nothing that is newer. -->
+      <version>1.69.1</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
-      <version>2.0.17</version>
+      <version>2.0.20</version>
     </dependency>
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
-      <version>1.0.0</version>
+      <version>1.0.1</version>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>5.14.4</version>
+      <version>6.1.3</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -105,7 +111,7 @@
             <include>slotcast/v1/topology.proto</include>
             <include>slotcast/v1/work.proto</include>
           </includes>
-          <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
+          <protocArtifact>com.google.protobuf:protoc:${protoc.version}:exe:${os.detected.classifier}</protocArtifact>
           <attachProtoSources>false</attachProtoSources>
           <checkStaleness>true</checkStaleness>
           <pluginId>grpc-java</pluginId>

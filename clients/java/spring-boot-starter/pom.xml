@@ -11,6 +11,8 @@
 
   <properties>
     <boot.version>3.5.16</boot.version>
+    <!-- Without it, javac does not run spring-boot-configuration-processor. -->
+    <maven.compiler.proc>full</maven.compiler.proc>
   </properties>
 
   <dependencies>
@@ -33,7 +35,7 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-health</artifactId>
-      <version>4.2.0</version>
+      <version>4.2.1</version>
       <optional>true</optional>
       <exclusions>
         <exclusion>
@@ -64,7 +66,7 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>5.14.4</version>
+      <version>6.1.3</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

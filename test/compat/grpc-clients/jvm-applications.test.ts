@@ -186,7 +186,7 @@ async function passes(launch: Launch, main: string, address: string): Promise<vo
   assert.doesNotMatch(program.output, /COMMIT HALF/)
 }
 
-for (const version of variants(['4.2.0', '3.5.16']))
+for (const version of variants(['4.2.1', '3.5.16']))
   test(`an application of Spring Boot ${version}`, { skip, timeout, concurrency: 3 }, async t => {
     const hasJackson3 = !version.startsWith('3.')
     const pom = read('spring/pom.xml').replace(/(?<=<version>)[^<]+/, version)

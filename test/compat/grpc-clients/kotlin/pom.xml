@@ -15,18 +15,18 @@
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-stdlib</artifactId>
-      <version>2.4.21</version>
+      <version>2.5.0</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.module</groupId>
       <artifactId>jackson-module-kotlin</artifactId>
-      <version>2.21.4</version>
+      <version>2.23.1</version>
     </dependency>
   </dependencies>
 
   <properties>
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
-    <kotlin.compiler.jvmTarget>17</kotlin.compiler.jvmTarget>
+    <kotlin.compiler.jvmTarget>25</kotlin.compiler.jvmTarget>
   </properties>
 
   <build>
@@ -35,7 +35,7 @@
       <plugin>
         <groupId>org.jetbrains.kotlin</groupId>
         <artifactId>kotlin-maven-plugin</artifactId>
-        <version>2.4.21</version>
+        <version>2.5.0</version>
         <extensions>true</extensions>
       </plugin>
       <plugin>
