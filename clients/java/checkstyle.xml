@@ -13,6 +13,7 @@
     <module name="RedundantImport"/>
     <module name="UnusedImports"/>
     <module name="UnusedLocalVariable"/>
+    <module name="UnusedLambdaParameterShouldBeUnnamed"/>
     <module name="OuterTypeFilename"/>
     <module name="OneTopLevelClass"/>
     <module name="TypeName"/>

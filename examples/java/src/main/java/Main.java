@@ -35,7 +35,7 @@ final class Main {
       System.err.println("usage: java -jar example.jar ADDRESS[,...] STREAM[,...] CHANNEL[,...] GROUP RATE");
       System.exit(2);
     }
-    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
+    Thread.setDefaultUncaughtExceptionHandler((_, error) -> fail(error));
     String[] streams = args[1].split(",");
     String[] channels = args[2].split(",");
     try (Slotcast client = connect(args[0])) {
@@ -119,7 +119,7 @@ final class Main {
       String value = "java-" + number;
       try {
         tell("published", Map.of("key", channel, "value", value, "count", client.spublish(channel, value)));
-      } catch (InDoubtException error) {
+      } catch (InDoubtException _) {
         // Sending it again could deliver it twice.
       }
     }
@@ -138,7 +138,7 @@ final class Main {
     ObjectNode line = JSON.createObjectNode().put("event", event);
     values.forEach(line::putPOJO);
     System.out.println(line);
-    COUNTS.computeIfPresent(event, (name, count) -> count + 1);
+    COUNTS.computeIfPresent(event, (_, count) -> count + 1);
   }
 
   private static Void fail(Throwable error) {

@@ -59,7 +59,7 @@ final class GroupConsumer extends Subscription {
   void begin() {
     var check = Command.of(
         "XREADGROUP", "GROUP", options.group(), options.consumer(), "STREAMS", options.stream(), LAST_ID);
-    ask(commands, check.repeatable(), (reply, error) -> {
+    ask(commands, check.repeatable(), (_, error) -> {
       if (error == null) open();
       else if (options.createFrom() != null && Errors.hasCode(error, "NOGROUP")) create();
       else throw error;
@@ -68,7 +68,7 @@ final class GroupConsumer extends Subscription {
 
   private void create() {
     var create = Command.of("XGROUP", "CREATE", options.stream(), options.group(), options.createFrom(), "MKSTREAM");
-    ask(commands, create.repeatable(), (reply, error) -> {
+    ask(commands, create.repeatable(), (_, error) -> {
       if (error != null && !Errors.hasCode(error, "BUSYGROUP")) throw error;
       open();
     });
@@ -138,7 +138,7 @@ final class GroupConsumer extends Subscription {
     leaseMs = ms;
     if (renewals != null) renewals.cancel(false);
     if (ms == 0) return;
-    long interval = Math.max(1, Math.min(ms / 3, RENEWAL_MS_MAX));
+    long interval = Math.clamp(ms / 3, 1, RENEWAL_MS_MAX);
     renewals = cluster.scheduler().scheduleWithFixedDelay(this::renew, interval, interval, TimeUnit.MILLISECONDS);
   }
 

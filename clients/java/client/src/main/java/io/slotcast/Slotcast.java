@@ -401,7 +401,7 @@ public final class Slotcast implements AutoCloseable {
      * <p>A wrong address or password is therefore noticed only later. Call {@link Slotcast#ping} to check both.
      */
     public Slotcast connectLazily() {
-      return build(cluster -> {});
+      return build(_ -> {});
     }
 
     private Slotcast build(Consumer<Cluster> start) {

@@ -38,7 +38,7 @@ public record SubscribeOptions(
     private final List<String> channels = new ArrayList<>();
     private final List<String> patterns = new ArrayList<>();
     private final List<String> sharded = new ArrayList<>();
-    private Handler<String> onSubscribed = name -> {};
+    private Handler<String> onSubscribed = _ -> {};
 
     private Builder() {}
 

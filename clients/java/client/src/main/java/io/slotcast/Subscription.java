@@ -65,7 +65,7 @@ public abstract sealed class Subscription implements AutoCloseable permits Group
   @Override
   public void close() {
     stop();
-    if (HANDLING.get() != this) closed.exceptionally(error -> null).join();
+    if (HANDLING.get() != this) closed.exceptionally(_ -> null).join();
   }
 
   /**
@@ -76,7 +76,7 @@ public abstract sealed class Subscription implements AutoCloseable permits Group
     Check.that(!timeout.isNegative(), "the timeout is negative");
     stop();
     Future<?> timer = after(TimeUnit.MILLISECONDS.convert(timeout), () -> abandoned = true);
-    closed.whenComplete((nothing, error) -> timer.cancel(false));
+    closed.whenComplete((_, _) -> timer.cancel(false));
     close();
   }
 

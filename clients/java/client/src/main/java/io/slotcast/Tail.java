@@ -43,7 +43,7 @@ final class Tail extends Subscription {
   }
 
   private static String lastId(List<Entry> entries, String otherwise) {
-    return entries.isEmpty() ? otherwise : entries.get(entries.size() - 1).id();
+    return entries.isEmpty() ? otherwise : entries.getLast().id();
   }
 
   private void fetch(Command command, Consumer<List<Entry>> then) {

@@ -75,7 +75,7 @@ class CallbacksTest {
   @Test
   void moreCallbacksThanThreadsMayWaitForTheLibrary() {
     runCallbacks("append", 200, futures -> {
-      futures.get(futures.size() - 1).join();
+      futures.getLast().join();
       queue.add(1);
       client.append("log", ENTRY);
       client.flush();

@@ -183,7 +183,7 @@ public record BatchChecks(Slotcast client, String address) {
       List<Integer> stored = stored(stream);
       same(stored.stream().distinct().sorted().toList(), stored);
       same(true, errors.get(1).getMessage().contains("OOM"));
-      same(null, errors.get(errors.size() - 1));
+      same(null, errors.getLast());
       for (int i = 0; i < errors.size(); i++) {
         if (errors.get(i) instanceof InDoubtException) continue;
         same(true, errors.get(i) == null || errors.get(i) instanceof UnavailableException);

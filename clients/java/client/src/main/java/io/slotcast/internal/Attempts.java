@@ -36,7 +36,7 @@ final class Attempts<T> implements Operation {
     long ms = TimeUnit.MILLISECONDS.convert(deadline);
     Future<?> timer = cluster.after(ms, () -> giveUp(expired(ms)));
     cluster.operations.add(this);
-    result.whenComplete((value, error) -> {
+    result.whenComplete((_, _) -> {
       timer.cancel(false);
       cluster.operations.remove(this);
       CompletableFuture<T> left = end();

@@ -95,7 +95,7 @@ public final class Cluster {
     return task -> {
       // The thread that happens to start another one may be running a job, whose context must not be inherited.
       var thread = new Thread(null, task, prefix + count.incrementAndGet(), 0, false);
-      // From Java 19 on, such a thread would have the class loader of the system, which may lack the application.
+      // Such a thread would have the class loader of the system, which may lack the application.
       thread.setContextClassLoader(Thread.currentThread().getContextClassLoader());
       thread.setDaemon(true);
       return thread;
@@ -230,7 +230,7 @@ public final class Cluster {
       outer.settle(value, error == null ? null : Errors.of(error));
       callbacks.deliver(List.of(outer));
     });
-    outer.whenComplete((value, error) -> inner.cancel(false));
+    outer.whenComplete((_, _) -> inner.cancel(false));
     return callbacks.pace(outer);
   }
 

@@ -52,11 +52,11 @@ public final class Commands {
       call.setProducer(mark);
       attempts.start();
     }));
-    if (command.blocks()) attempts.result.whenComplete((reply, error) -> spares.offer(marks));
+    if (command.blocks()) attempts.result.whenComplete((_, _) -> spares.offer(marks));
     return attempts.result;
   }
 
   Marks marksOf(int slot, boolean hasSmallReplies) {
-    return producers.computeIfAbsent(new Kind(cluster.slots.shardOf(slot), hasSmallReplies), kind -> new Marks());
+    return producers.computeIfAbsent(new Kind(cluster.slots.shardOf(slot), hasSmallReplies), _ -> new Marks());
   }
 }

@@ -33,7 +33,7 @@ final class Discovery {
 
   private void ask(String seed) {
     if (found.isDone()) return;
-    cluster.node(seed).learnTopology().whenComplete((none, error) -> {
+    cluster.node(seed).learnTopology().whenComplete((_, error) -> {
       if (error == null) found.complete(null);
       else failed(seed, Errors.of(error));
     });

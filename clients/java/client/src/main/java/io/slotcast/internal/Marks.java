@@ -24,10 +24,10 @@ final class Marks {
   /** Starts a write once the oldest unanswered one is near enough, unless it has ended by then. */
   void admit(CompletableFuture<?> result, Consumer<Producer> start) {
     change(() -> waiting.put(result, mark -> {
-      result.whenComplete((reply, error) -> change(() -> unanswered.remove(mark.getSequence())));
+      result.whenComplete((_, _) -> change(() -> unanswered.remove(mark.getSequence())));
       start.accept(mark);
     }));
-    result.whenComplete((reply, error) -> change(() -> waiting.remove(result)));
+    result.whenComplete((_, _) -> change(() -> waiting.remove(result)));
   }
 
   /** One thread at a time starts writes, which keeps their order without holding the lock. */

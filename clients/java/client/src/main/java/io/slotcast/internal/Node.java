@@ -118,7 +118,7 @@ public final class Node extends Channel {
     call.request(2);
     call.sendMessage(request);
     call.halfClose();
-    result.whenComplete((response, error) -> {
+    result.whenComplete((_, _) -> {
       if (result.isCancelled()) call.cancel("cancelled", null);
     });
     return result;

@@ -44,7 +44,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
   static CompletableFuture<Reply> runAlone(Node node, Call.Builder call) {
     var session = new Session(node);
     CompletableFuture<Reply> result = session.run(call);
-    result.whenComplete((reply, error) -> session.hangUp());
+    result.whenComplete((_, _) -> session.hangUp());
     return result;
   }
 
@@ -58,7 +58,7 @@ final class Session extends ClientCall.Listener<SessionResponse> {
     var result = new CompletableFuture<Reply>();
     results.put(tag, result);
     unsent.put(tag, call.setTag(tag).build());
-    result.whenComplete((reply, error) -> {
+    result.whenComplete((_, error) -> {
       if (error != null) take(tag);
     });
     if (results.size() == 1) {

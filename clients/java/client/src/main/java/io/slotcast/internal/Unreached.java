@@ -48,7 +48,7 @@ final class Unreached {
 
   private void warn(String address, String text, long afterMs) {
     long now = Cluster.now();
-    long due = warnAt.computeIfAbsent(address, key -> now + afterMs);
+    long due = warnAt.computeIfAbsent(address, _ -> now + afterMs);
     if (now > due && warnAt.replace(address, due, now + WARN_EVERY_MS)) LOG.warn("Cannot reach {}: {}", address, text);
   }
 }

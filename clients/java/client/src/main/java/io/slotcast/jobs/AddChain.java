@@ -34,8 +34,11 @@ final class AddChain {
     preparing = null;
     if (refusal == null) return sealed;
     settle(null, refusal);
-    if (refusal instanceof Error error) throw error;
-    throw refusal instanceof RuntimeException unchecked ? unchecked : new IllegalStateException(refusal);
+    switch (refusal) {
+      case Error error -> throw error;
+      case RuntimeException unchecked -> throw unchecked;
+      default -> throw new IllegalStateException(refusal);
+    }
   }
 
   /** Runs the callbacks of the middleware. */

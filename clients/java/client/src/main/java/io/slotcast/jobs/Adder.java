@@ -102,7 +102,7 @@ final class Adder {
     };
     addition.caller = caller;
     // Middleware also hears of a cancellation.
-    if (!middleware.isEmpty()) caller.whenComplete((entry, error) -> addition.tellMiddleware(null, error));
+    if (!middleware.isEmpty()) caller.whenComplete((_, error) -> addition.tellMiddleware(null, error));
     start(addition);
     return cluster.callbacks.pace(caller);
   }
@@ -163,7 +163,7 @@ final class Adder {
 
   private void leaveSeat(Addition addition) {
     synchronized (lanes) {
-      seats.compute(tenantOf(addition), (tenant, seat) -> seat.jobs == 1 ? null : new Seat(seat.lane, seat.jobs - 1));
+      seats.compute(tenantOf(addition), (_, seat) -> seat.jobs == 1 ? null : new Seat(seat.lane, seat.jobs - 1));
     }
   }
 
@@ -179,11 +179,11 @@ final class Adder {
     Key key = hasTenant ? sharedKeyOf(addition) : keyOf(addition);
     synchronized (lanes) {
       if (hasTenant) {
-        key = seats.merge(tenantOf(addition), new Seat(key, 1), (old, next) -> new Seat(old.lane, old.jobs + 1)).lane;
+        key = seats.merge(tenantOf(addition), new Seat(key, 1), (old, _) -> new Seat(old.lane, old.jobs + 1)).lane;
       }
       addition.lane = key;
       boolean isBusy = lanes.containsKey(key);
-      lanes.computeIfAbsent(key, none -> new Lane()).waiting.add(addition);
+      lanes.computeIfAbsent(key, _ -> new Lane()).waiting.add(addition);
       if (isBusy) return;
     }
     sendNext(key, null);
@@ -218,7 +218,7 @@ final class Adder {
     complete(unsent);
     if (batch.all.isEmpty()) return;
     if (failure != null) batch.all.stream().filter(job -> job.caller != null).forEach(this::expireInTime);
-    send(batch).whenComplete((none, error) -> sendNext(key, error == null ? null : Errors.of(error)));
+    send(batch).whenComplete((_, error) -> sendNext(key, error == null ? null : Errors.of(error)));
   }
 
   private RuntimeException lateBehind(@Nullable RuntimeException failure) {
@@ -230,7 +230,7 @@ final class Adder {
   /** A batch lasts until the latest deadline of its jobs, so a job that may have an earlier one needs a timer. */
   private void expireInTime(Addition job) {
     Future<?> timer = cluster.after(job.dueAt - Cluster.now(), () -> expire(job));
-    job.whenComplete((added, error) -> timer.cancel(false));
+    job.whenComplete((_, _) -> timer.cancel(false));
   }
 
   private void expire(Addition job) {
@@ -250,7 +250,7 @@ final class Adder {
 
   private CompletableFuture<Void> send(Batch batch) {
     var producer = producers.borrow(batch.queue().getQueue());
-    return batch.store(producer).whenComplete((none, error) -> {
+    return batch.store(producer).whenComplete((_, _) -> {
       producers.giveBack(producer);
       complete(batch.all);
     });
@@ -330,7 +330,7 @@ final class Adder {
       Batch full = batch;
       if (full.all.isEmpty()) return;
       batch = new Batch(cluster, router, true);
-      CompletableFuture.allOf(predecessorsOf(full)).whenComplete((none, error) -> {
+      CompletableFuture.allOf(predecessorsOf(full)).whenComplete((_, _) -> {
         long dueAt = Cluster.now() + deadlineMs;
         full.all.forEach(job -> job.dueAt = dueAt);
         send(full);

@@ -76,7 +76,7 @@ final class Batch {
   /** Gives each job its outcome. The future fails with the error that has ended the attempts. */
   CompletableFuture<Void> store(JobProducers.Producer producer) {
     long dueAt = all.stream().mapToLong(job -> job.dueAt).max().orElseThrow();
-    return store(producer, Duration.ofMillis(dueAt - Cluster.now())).whenComplete((none, error) -> end(error));
+    return store(producer, Duration.ofMillis(dueAt - Cluster.now())).whenComplete((_, error) -> end(error));
   }
 
   private CompletableFuture<Void> store(JobProducers.Producer producer, Duration limit) {

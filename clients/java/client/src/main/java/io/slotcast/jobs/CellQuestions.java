@@ -39,7 +39,7 @@ final class CellQuestions {
 
   void add(Question question) {
     CellRequest request = question.request;
-    open.computeIfAbsent(request.getToken(), none -> new LinkedHashMap<>()).put(request.getCall(), question);
+    open.computeIfAbsent(request.getToken(), _ -> new LinkedHashMap<>()).put(request.getCall(), question);
     unsent.add(question);
   }
 

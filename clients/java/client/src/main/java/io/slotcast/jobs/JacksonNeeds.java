@@ -90,18 +90,19 @@ record JacksonNeeds(@Nullable String jackson2, @Nullable String jackson3) {
     }
 
     private void visit(Type type) {
-      if (type instanceof ParameterizedType generic) {
-        add(generic.getRawType());
-        add(generic.getActualTypeArguments());
-      } else if (type instanceof GenericArrayType array) {
-        add(array.getGenericComponentType());
-      } else if (type instanceof WildcardType wildcard) {
-        add(wildcard.getUpperBounds());
-      } else if (type instanceof TypeVariable<?> variable) {
-        add(variable.getBounds());
-      } else if (type instanceof Class<?> plain) {
-        if (plain.isArray()) add(plain.getComponentType());
-        else if (!note(plain.getName(), plain.getName()) && !isOfJdk(plain)) visitClass(plain);
+      switch (type) {
+        case ParameterizedType generic -> {
+          add(generic.getRawType());
+          add(generic.getActualTypeArguments());
+        }
+        case GenericArrayType array -> add(array.getGenericComponentType());
+        case WildcardType wildcard -> add(wildcard.getUpperBounds());
+        case TypeVariable<?> variable -> add(variable.getBounds());
+        case Class<?> array when array.isArray() -> add(array.getComponentType());
+        case Class<?> plain -> {
+          if (!note(plain.getName(), plain.getName()) && !isOfJdk(plain)) visitClass(plain);
+        }
+        default -> {}
       }
     }
 

@@ -243,7 +243,7 @@ public final class JobGroup<T> {
   }
 
   CompletableFuture<JobSelector> select(KnownJob job) {
-    return queue.declare().thenCompose(none -> job.selector(this::lookUp));
+    return queue.declare().thenCompose(_ -> job.selector(this::lookUp));
   }
 
   /** The entries of dead jobs differ from group to group, so another group's entry could name another job. */
@@ -276,7 +276,7 @@ public final class JobGroup<T> {
 
   private CompletableFuture<JobServiceGetResponse> lookUp(JobSelector job) {
     var request = JobServiceGetRequest.newBuilder().setQueue(queue.name()).setJob(job).setGroup(name).build();
-    return queue.declare().thenCompose(none -> queue.ask(JobServiceGrpc.getGetMethod(), request, Safety.REPEATABLE, 0));
+    return queue.declare().thenCompose(_ -> queue.ask(JobServiceGrpc.getGetMethod(), request, Safety.REPEATABLE, 0));
   }
 
   /** A node of 0.4 ignores the group of a request, and would act on {@code workers}. */

@@ -285,7 +285,7 @@ public final class JobQueue<T> {
     CompletableFuture<?> entry = isAsync
         ? jobs.adder.addAsync(request.build(), data, encoded)
         : CompletableFuture.completedFuture(jobs.adder.add(request.build(), data, encoded));
-    return wait.after(entry.thenApply(added -> JobGroup.byId(job.getId(), job.getTenant())));
+    return wait.after(entry.thenApply(_ -> JobGroup.byId(job.getId(), job.getTenant())));
   }
 
   /**
@@ -331,7 +331,7 @@ public final class JobQueue<T> {
   private <R> CompletableFuture<@Nullable R> startWait(
       String id, String tenant, Class<R> resultType, Duration timeout) {
     JobSelector job = JobGroup.byId(id, jobs.requireTenant(tenant));
-    return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(declare().thenApply(none -> job));
+    return new Wait<R>(resultType, Values.nanos("the timeout", timeout)).after(declare().thenApply(_ -> job));
   }
 
   private <R> CompletableFuture<@Nullable R> startWait(AddedJob job, Class<R> resultType, Duration timeout) {
@@ -745,7 +745,7 @@ public final class JobQueue<T> {
 
     private void next(JobSelector by) {
       if (result.isDone()) return;
-      long nanos = Math.max(0, Math.min(endsAt - System.nanoTime(), WAIT_SLICE_NANOS));
+      long nanos = Math.clamp(endsAt - System.nanoTime(), 0, WAIT_SLICE_NANOS);
       var request = JobServiceWaitRequest.newBuilder().setQueue(name()).setId(idOf(by));
       if (by.hasTenant()) request.setTenant(by.getTenant());
       request.setTimeout(Values.wire(Duration.ofNanos(nanos)));
@@ -783,7 +783,7 @@ public final class JobQueue<T> {
     }
 
     private void passError(CompletableFuture<?> step) {
-      step.whenComplete((value, error) -> {
+      step.whenComplete((_, error) -> {
         if (error != null) result.completeExceptionally(error);
       });
     }

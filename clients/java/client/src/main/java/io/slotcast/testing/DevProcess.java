@@ -34,7 +34,7 @@ final class DevProcess {
 
   DevProcess(Path program, long timeoutMs) {
     this.program = program;
-    this.timeoutMs = Math.max(0, Math.min(timeoutMs, Integer.MAX_VALUE));
+    this.timeoutMs = Math.clamp(timeoutMs, 0, Integer.MAX_VALUE);
     try {
       process =
           new ProcessBuilder(program.toString(), "dev", "--temporary", "--json").redirectErrorStream(true).start();

@@ -86,7 +86,7 @@ public final class TestCluster implements AutoCloseable {
 
   /** Returns a new client that is logged in. Stopping the cluster closes the client. */
   public Slotcast connect() {
-    return connect(builder -> {});
+    return connect(_ -> {});
   }
 
   /** Returns a new client as {@link #connect()} does, after your function has changed its settings. */

@@ -12,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class ClusterTest {
-  /** Only Java 19 and later would give them another one. */
   @Test
   void itsThreadsHaveTheClassLoaderOfTheApplication() {
     var cluster = new Cluster(

@@ -70,8 +70,7 @@ public class SlotcastAutoConfiguration {
   /** Spring Boot's own test for this, Threading, is in another package in each version. */
   static Optional<Executor> virtualThreadsOf(Environment environment) {
     boolean isEnabled = environment.getProperty("spring.threads.virtual.enabled", boolean.class, false);
-    if (!isEnabled || Runtime.version().feature() < 21) return Optional.empty();
-    return Optional.of(new VirtualThreadTaskExecutor("slotcast-handler-"));
+    return isEnabled ? Optional.of(new VirtualThreadTaskExecutor("slotcast-handler-")) : Optional.empty();
   }
 
   /** A container may have the file although its application is given another password, so the file comes last. */

@@ -117,14 +117,11 @@ class StarterTest {
   }
 
   @Test
-  void usesVirtualThreadsIfEnabledAndAvailable() throws Exception {
+  void usesVirtualThreadsIfEnabled() throws Exception {
     assertTrue(SlotcastAutoConfiguration.virtualThreadsOf(context.getEnvironment()).isEmpty());
     set("spring.threads.virtual.enabled", "true");
-    var executor = SlotcastAutoConfiguration.virtualThreadsOf(context.getEnvironment());
-    assertEquals(Runtime.version().feature() >= 21, executor.isPresent());
-    if (executor.isEmpty()) return;
-    Thread thread = CompletableFuture.supplyAsync(Thread::currentThread, executor.get()).get();
-    assertEquals(true, Thread.class.getMethod("isVirtual").invoke(thread));
+    var executor = SlotcastAutoConfiguration.virtualThreadsOf(context.getEnvironment()).orElseThrow();
+    assertTrue(CompletableFuture.supplyAsync(Thread::currentThread, executor).get().isVirtual());
   }
 
   @Test
