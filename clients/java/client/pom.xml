@@ -14,6 +14,8 @@
     <grpc.version>1.86.0</grpc.version>
     <!-- That of grpc-java. Stubs run only on a library that is at least as new, and an application's BOM chooses it. -->
     <protoc.version>3.25.9</protoc.version>
+    <!-- What applications get. That of grpc-java calls sun.misc.Unsafe, about which the JVM warns. -->
+    <protobuf.version>4.37.1</protobuf.version>
   </properties>
 
   <dependencies>
@@ -32,11 +34,10 @@
       <artifactId>grpc-stub</artifactId>
       <version>${grpc.version}</version>
     </dependency>
-    <!-- The one that grpc-protobuf brings calls sun.misc.Unsafe, about which the JVM warns. -->
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
-      <version>4.37.1</version>
+      <version>${protobuf.version}</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
@@ -128,4 +129,19 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- Active only in this build. Stubs that are compiled against a newer library call methods that older ones lack. -->
+    <profile>
+      <id>oldest-protobuf</id>
+      <activation>
+        <file>
+          <exists>${project.basedir}/src/main/java/io/slotcast</exists>
+        </file>
+      </activation>
+      <properties>
+        <protobuf.version>${protoc.version}</protobuf.version>
+      </properties>
+    </profile>
+  </profiles>
 </project>
