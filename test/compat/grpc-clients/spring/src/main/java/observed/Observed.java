@@ -138,9 +138,11 @@ public class Observed {
     same(parked.getSpanId(), send.getParentSpanId());
     same(send.getSpanId(), named("process observed", 0).getParentSpanId());
     same(parked.getTraceId(), named("process observed-parent", 1).getTraceId());
-    // The Micrometer of Spring Boot 3 ends a span that has no error as OK, and that of Spring Boot 4 leaves it unset.
-    StatusCode noError = SpringBootVersion.getVersion().startsWith("3.") ? StatusCode.OK : StatusCode.UNSET;
-    for (SpanData each : SPANS.getFinishedSpanItems()) same(noError, each.getStatus().getStatusCode());
+    // Without an error, Micrometer leaves the status unset. Only that of Spring Boot 3 ends the root span as OK.
+    StatusCode ofRoot = SpringBootVersion.getVersion().startsWith("3.") ? StatusCode.OK : StatusCode.UNSET;
+    for (SpanData each : SPANS.getFinishedSpanItems()) {
+      same(each.getParentSpanContext().isValid() ? StatusCode.UNSET : ofRoot, each.getStatus().getStatusCode());
+    }
   }
 
   private static SpanData named(String name, int index) {
