@@ -106,7 +106,8 @@ final class SpringFlows {
     var cache = RedisCacheManager.create(factory).getCache(name);
     Flows.equal(cache.get("key", () -> "computed"), "computed");
     Flows.equal(cache.get("key", () -> "computed again"), "computed");
-    cache.clear();
+    // Unlike clear, it waits until the keys are deleted.
+    cache.invalidate();
     Flows.equal(cache.get("key"), null);
   }
 
