@@ -130,21 +130,26 @@ async function checkLog(cluster: LocalCluster, name: string): Promise<void> {
   assert.deepEqual([...new Set(log)].slice(0, acknowledged), expected, name)
 }
 
-/** Lettuce subscribes to every channel of every Sentinel. */
+/** Lettuce listens at every Sentinel. Version 6 subscribes to the pattern `*`, as `older` does here. */
 async function checkLettuceHearsNoApplication(cluster: LocalCluster): Promise<void> {
   for (const { number } of cluster.nodes) {
     const sentinel = await Connection.open(cluster.sentinelPort(number))
+    const older = await Connection.open(cluster.sentinelPort(number))
     const data = await Connection.open(cluster.respPort(number))
     await sentinel.ask(['AUTH', SENTINEL_PASSWORD])
+    await older.ask(['AUTH', SENTINEL_PASSWORD])
+    await older.ask(['CLIENT', 'SETNAME', 'older'])
+    await older.ask(['PSUBSCRIBE', '*'])
     await data.ask(['AUTH', LOGIN.SLOTCAST_USER, LOGIN.SLOTCAST_PASSWORD])
-    const bytesSent = async (): Promise<number> => {
-      const clients = String(await sentinel.ask(['CLIENT', 'LIST']))
-      return Number(/ psub=1 .* lib-name=Lettuce .* tot-net-out=(\d+)/.exec(clients)?.[1])
-    }
     const message = 'x'.repeat(100_000)
     assert.equal(await data.ask(['PUBLISH', 'unheard', message]), 0)
-    assert.ok((await bytesSent()) < message.length)
-    for (const connection of [sentinel, data]) connection.close()
+    const clients = String(await sentinel.ask(['CLIENT', 'LIST']))
+    for (const bytesSent of [
+      / sub=[1-9].* lib-name=Lettuce .* tot-net-out=(\d+)/,
+      / name=older .* psub=1 .* tot-net-out=(\d+)/,
+    ])
+      assert.ok(Number(bytesSent.exec(clients)?.[1]) < message.length, clients)
+    for (const connection of [sentinel, older, data]) connection.close()
   }
 }
 

@@ -15,8 +15,7 @@
     <dependency>
       <groupId>io.lettuce</groupId>
       <artifactId>lettuce-core</artifactId>
-      <!-- This version subscribes to the pattern * at every Sentinel. -->
-      <version>6.8.1.RELEASE</version>
+      <version>7.9.0.RELEASE</version>
     </dependency>
   </dependencies>
 
