@@ -74,8 +74,6 @@ export function java(out, work = WORK) {
     ...['-sourcepath', all('*/src/main/java').join(delimiter)],
     ...['-subpackages', 'io.slotcast', '-exclude', 'io.slotcast.internal'],
   ])
-  // The style sheet of Javadoc 17 imports this file, which Javadoc does not write.
-  write(join(out, 'resources/fonts/dejavu.css'), '')
 }
 
 export function makeReferences() {

@@ -156,7 +156,7 @@ jobs:
             base=${pom%.pom}
             files=("-Dfile=$pom")
             if [[ -e $base.jar ]]; then files=("-Dfile=$base.jar" "-Dsources=$base-sources.jar"); fi
-            mvn --batch-mode org.apache.maven.plugins:maven-deploy-plugin:3.1.4:deploy-file \
+            mvn --batch-mode org.apache.maven.plugins:maven-deploy-plugin:3.2.0:deploy-file \
               -DrepositoryId=release "-Durl=$MAVEN_URL" "-DpomFile=$pom" "${files[@]}"
           done
 
