@@ -4,7 +4,6 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, globSync, readFileSync, rmSync } from 'node:fs'
 import { basename, delimiter, join } from 'node:path'
 import { PUBLIC, ROOT, SITE, STAGE, WORK } from './folders.mjs'
-import { write } from './pages.mjs'
 
 /** A link with a target leaves VitePress, whose router knows only its own pages. */
 export const REFERENCES = [
