@@ -91,6 +91,15 @@ install_helm() {
   done
 }
 
+# The stage release runs Python as a user without rights, who may be unable to read the one on the PATH.
+readable_python=$PWD/.tmp/servers/python
+install_python() {
+  [[ -x $readable_python/bin/python3 ]] && return
+  micromamba create --quiet --yes --prefix "$readable_python" --channel conda-forge "python=$(<.python-version)" pip && return
+  echo 'The Python of the stage release is unavailable. It needs micromamba.'
+  return 1
+}
+
 # actionlint checks the GitHub workflows, and calls ShellCheck for the scripts in them.
 linters=$PWD/.tmp/servers/actionlint
 install_actionlint() {
@@ -111,9 +120,16 @@ else
   engine_tool=
 fi
 
+# Node.js 26 needs libatomic. The official image has it, and the one that the script makes may not.
+complete_base_image() {
+  local image=node:$NODE_MAJOR-bookworm-slim
+  docker run --rm "$image" node --version >/dev/null 2>&1 ||
+    docker build --quiet --tag "$image" - <<<"FROM $image"$'\nRUN apt-get update -qq && apt-get install -y -qq libatomic1'
+}
+
 start_engine() {
-  docker version >/dev/null 2>&1 && return
-  [[ -n $engine_tool ]] && "$engine_tool" up && return
+  [[ -n $engine_tool ]] && "$engine_tool" up && complete_base_image && return
+  [[ -z $engine_tool ]] && docker version >/dev/null 2>&1 && return
   docker version >/dev/null
   echo 'Docker is unavailable: no container engine answers, and the stage compose needs one.'
   return 1

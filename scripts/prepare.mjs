@@ -1,6 +1,6 @@
 // npm's `prepare`: builds the package for `npm ci`, `npm pack`, and an installation from git.
 
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 
 const {
@@ -8,7 +8,13 @@ const {
   npm_config_global: isGlobal,
   _PACOTE_NO_PREPARE_: gitUrl,
 } = process.env
-const run = (program, ...args) => execFileSync(program, args, { stdio: ['ignore', 2, 2] })
+
+/** A program that fails has said why, so no stack trace follows its message. */
+function run(program, ...args) {
+  const { status, error } = spawnSync(program, args, { stdio: ['ignore', 2, 2] })
+  if (error !== undefined) throw error
+  if (status !== 0) process.exit(status ?? 1)
+}
 
 // npm would leave a link to its temporary clone in the place of the package.
 if (isGlobal === 'true' && gitUrl !== undefined) {

@@ -15,6 +15,9 @@ import (
 // encoding/json reads nothing deeper.
 const depthMax = 10_000
 
+// Each loss leaves one of these, so most values need no search. The escape is what GOEXPERIMENT=nojsonv2 writes.
+var lossMarks = [][]byte{[]byte("{}"), []byte("\uFFFD"), []byte(`\ufffd`)}
+
 // marshal refuses what encoding/json would change silently.
 func marshal(value any) ([]byte, error) {
 	var buffer bytes.Buffer
@@ -27,8 +30,7 @@ func marshal(value any) ([]byte, error) {
 	if !utf8.Valid(text) {
 		return nil, errors.New("it is not UTF-8")
 	}
-	// Each loss leaves one of these, so most values need no search.
-	if bytes.Contains(text, []byte("{}")) || bytes.Contains(text, []byte(`\ufffd`)) {
+	if slices.ContainsFunc(lossMarks, func(mark []byte) bool { return bytes.Contains(text, mark) }) {
 		return text, findLoss(reflect.ValueOf(value), 0)
 	}
 	return text, nil

@@ -99,7 +99,7 @@ export function giveHeap(
   variables: Readonly<Record<string, string>> = {},
 ): void {
   const given = `${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS'] ?? ''}`
-  // An IPC channel would not survive. Windows and old versions of Node.js have no execve.
+  // An IPC channel would not survive. Windows has no execve.
   if (HEAP_FLAG.test(given) || process.channel !== undefined || !process.execve) return
   const args = [...process.execArgv, ...flags, ...process.argv.slice(1)]
   process.execve(process.execPath, [process.execPath, ...args], { ...variables, ...process.env })

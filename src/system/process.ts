@@ -1,13 +1,11 @@
 // This process: its memory, CPU time and limits, and the settings of V8's garbage collector.
 
 import { machine as osMachine, type as osType, release, totalmem } from 'node:os'
-import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import type { ProcessPort } from '../base/process.ts'
 import { dataBytesOf, ENGINE_FLAGS, heapLimit, IS_TESTED_V8 } from '../config/memory-plan.ts'
 import { trimAllocator } from './allocator.ts'
-import { MarkingWatch } from './marking-watch.ts'
+import { GarbageCollector } from './garbage-collector.ts'
 
 const US_PER_SECOND = 1e6
 
@@ -29,41 +27,13 @@ export function openFilesMax(): number {
   return typeof soft === 'number' ? soft : OPEN_FILES_DEFAULT
 }
 
-type GcEntry = { readonly detail?: { readonly kind?: number } }
-
-/**
- * Starts an incremental garbage collection. V8 has no call for that, but it starts one when this flag, which its
- * own tests use, is set.
- */
-function collectSoon(done: () => void): void {
-  setFlagsFromString('--stress-incremental-marking')
-  const observer = new PerformanceObserver(list => {
-    const kinds = list.getEntries().map(entry => (entry as GcEntry).detail?.kind)
-    const isDone = kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)
-    // As soon as marking has begun, or a second collection would follow this one at once.
-    if (isDone || kinds.includes(constants.NODE_PERFORMANCE_GC_INCREMENTAL))
-      setFlagsFromString('--no-stress-incremental-marking')
-    if (!isDone) return
-    observer.disconnect()
-    done()
-  })
-  observer.observe({ entryTypes: ['gc'] })
-}
-
 /**
  * The port for facts about this process and its machine.
  *
  * @param memoryBytes the part of the machine's memory that the node may use
  */
 export function makeProcessPort(memoryBytes: number): ProcessPort {
-  // After `setMissingFlags`, only a new context has it.
-  const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
-  const watch = new MarkingWatch()
-  // Dead buffers count as used until the next collection of any kind begins.
-  const freeBuffers = (): void => {
-    // V8 would finish the marking at once, which blocks for half a second with six million objects.
-    if (!watch.isMarking) gc({ type: 'minor' })
-  }
+  const collector = new GarbageCollector()
   let growthPercent = 0
   const asleep = new Int32Array(new SharedArrayBuffer(4))
   return {
@@ -91,16 +61,9 @@ export function makeProcessPort(memoryBytes: number): ProcessPort {
       const { user, system } = process.cpuUsage()
       return { user: user / US_PER_SECOND, system: system / US_PER_SECOND }
     },
-    collect: () => {
-      gc()
-      freeBuffers()
-    },
-    collectYoung: freeBuffers,
-    collectSoon: done =>
-      collectSoon(() => {
-        freeBuffers()
-        done()
-      }),
+    collect: () => collector.collect(),
+    collectYoung: () => collector.collectYoung(),
+    collectSoon: done => collector.collectSoon(done),
     release: trimAllocator,
     allowGrowth: percent => {
       if (percent === growthPercent || !IS_TESTED_V8) return

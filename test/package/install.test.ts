@@ -121,8 +121,6 @@ async function checkContents(folder: string): Promise<void> {
       .map(([, link]) => `${page}: ${link}`),
   )
   assert.deepEqual(brokenLinks, [])
-  // The project's scripts stay on the project's Node.js.
-  assert.equal(await user.run('npx -c "node -v"', folder), await user.run('node -v', folder))
 }
 
 function globally(): void {

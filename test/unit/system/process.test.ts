@@ -3,31 +3,60 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { flagsFor } from '../../../src/config/memory-plan.ts'
 
-/** Prints the flags of each full collection, until one has followed a background collection. */
-const PROGRAM = `
+/** Prints the flags of each full collection, until `count` have ended. `work` runs every 2 ms. */
+const collections = (objects: number, count: number, start: string, work: string) => `
 import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { makeProcessPort } from '${new URL('../../../src/system/process.ts', import.meta.url)}'
 const port = makeProcessPort(2 ** 30)
-globalThis.kept = Array.from({ length: 300_000 }, (_, i) => [i])
+globalThis.kept = Array.from({ length: ${objects} }, (_, i) => [i])
 let seen = 0
 new PerformanceObserver(list => {
   for (const { detail } of list.getEntries()) {
     if (detail.kind !== constants.NODE_PERFORMANCE_GC_MAJOR) continue
     console.log(detail.flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED ? 'at once' : 'in steps')
-    if (++seen === 2) process.exit()
+    if (++seen === ${count}) process.exit()
   }
 }).observe({ entryTypes: ['gc'] })
-const again = () => port.collectSoon(again)
-again()
+${start}
 setInterval(() => {
-  globalThis.garbage = Array.from({ length: 100 }, () => new Array(100))
+  ${work}
   port.collectYoung()
 }, 2)`
 
+function run(program: string): string {
+  const args = [...flagsFor(2 ** 30, null), '--input-type=module', '-e', program]
+  return execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 })
+}
+
 test('a collection of young objects does not make a background collection block', () => {
-  const args = [...flagsFor(2 ** 30, null), '--input-type=module', '-e', PROGRAM]
-  const output = execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 })
-  assert.equal(output, 'in steps\nin steps\n')
+  const start = 'const again = () => port.collectSoon(again); again()'
+  const work = 'globalThis.garbage = Array.from({ length: 100 }, () => new Array(100))'
+  assert.equal(run(collections(300_000, 2, start, work)), 'in steps\n'.repeat(2))
+})
+
+test('nor one that V8 has begun by itself just before, in a large heap', () => {
+  // Large arrays that outlive a few turns make V8 begin within this immediate.
+  const work =
+    'setImmediate(() => Array.from({ length: 40 }, (_, i) => (kept[i] = new Array(100_000))))'
+  assert.equal(run(collections(1_500_000, 6, 'port.allowGrowth(20)', work)), 'in steps\n'.repeat(6))
+})
+
+test('young buffers are freed in a large heap, also behind other immediates', () => {
+  const program = `
+    import { setTimeout } from 'node:timers/promises'
+    import { makeProcessPort } from '${new URL('../../../src/system/process.ts', import.meta.url)}'
+    const port = makeProcessPort(2 ** 30)
+    globalThis.kept = Array.from({ length: 1_500_000 }, (_, i) => [i])
+    port.collect()
+    for (let i = 0; i < 100; i += 1) Buffer.allocUnsafeSlow(100_000)
+    const { buffers } = port.memory()
+    for (let i = 0; i < 2; i += 1) {
+      setImmediate(() => {})
+      port.collectYoung()
+      await setTimeout(20)
+    }
+    console.log(buffers - port.memory().buffers)`
+  assert.ok(Number(run(program)) > 9e6)
 })
 
 const RELEASE = `

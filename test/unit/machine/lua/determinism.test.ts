@@ -98,9 +98,9 @@ fullTest(
     )
     for (const node of nodes) {
       const version = await execute(node, ['--version']).catch(() => null)
-      const [major = 0, minor = 0] = (version?.stdout ?? '').slice(1).split('.').map(Number)
-      // `hash` of node:crypto came with 20.12.
-      if (major < 20 || (major === 20 && minor < 12)) continue
+      const [major = 0] = (version?.stdout ?? '').slice(1).split('.').map(Number)
+      // Nodes of 0.5 run on Node.js 24, and share a cluster with these during an upgrade.
+      if (major < 24) continue
       for (const flags of [['--liftoff-only', '--no-opt', '--stack-size=738'], ['--no-liftoff']]) {
         const { stdout } = await execute(node, [...flags, outfile], { maxBuffer: 2 ** 28 })
         assert.deepEqual(JSON.parse(stdout), expected, `${node} ${flags.join(' ')}`)
