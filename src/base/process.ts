@@ -39,7 +39,7 @@ export interface ProcessPort {
   cpu(): ProcessCpu
   /** Collects garbage at once. Blocks the process: 300 ms for 100 MB of objects. */
   collect(): void
-  /** Soon collects young objects, and the buffers that only they refer to, unless a background collection is under way. */
+  /** Soon collects young objects and their buffers, unless a background collection is under way. */
   collectYoung(): void
   /** Collects garbage in the background, which takes seconds, and then calls `done`. */
   collectSoon(done: () => void): void

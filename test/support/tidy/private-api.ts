@@ -11,6 +11,8 @@ const RULES: readonly (readonly [RegExp, string])[] = [
 const HANDLE_USERS = ['src/server/client-liveness.ts', 'src/server/resp/direct-io.ts']
 /** No public option of grpc-js leaves out the server name. A test of real handshakes shows if this member changes. */
 const CONNECTOR_USER = 'src/client/session/server-name.ts'
+/** No public call says which immediate runs first. A test with a large heap shows if this field changes. */
+const IMMEDIATE_USER = 'src/system/garbage-collector.ts'
 
 export function privateApi({ path, text }: { path: string; text: string }): string[] {
   if (!/\.tsx?$/.test(path) || path.startsWith('src/gen/')) return []
@@ -18,7 +20,9 @@ export function privateApi({ path, text }: { path: string; text: string }): stri
     if (/^\s*(?:\/\/|\/?\*)/.test(line)) return []
     if (/\b_handle\b/.test(line) && !HANDLE_USERS.includes(path))
       return [`${path}:${i + 1}: the handle of a socket is private`]
-    const rest = path === CONNECTOR_USER ? line.replace('._createSecureConnector', '') : line
+    let rest = line
+    if (path === CONNECTOR_USER) rest = line.replace('._createSecureConnector', '')
+    if (path === IMMEDIATE_USER) rest = line.replace('._idlePrev', '')
     return RULES.filter(([bad]) => bad.test(rest)).map(([, why]) => `${path}:${i + 1}: ${why}`)
   })
 }

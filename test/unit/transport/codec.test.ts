@@ -196,7 +196,7 @@ test('a report tells the bytes in extents apart', () => {
   const sizes = { bytes: 2 ** 40, diskBytes: 2 ** 39, lostExtents: 2, keys: 1, load: 0 }
   const report = { inSync: [1], learnersInSync: [], ...sizes, copy: null }
   const leads = [{ shard: 2, term: 3, applied: 9, digest: 5, acknowledged: [], report }]
-  const frame = encodeEnvelopeFrame({ ...sample(Buffer.alloc(1)), leads })
+  const frame = encodeEnvelopeFrame({ ...envelopeOf(Buffer.alloc(1)), leads })
   assert.deepEqual(decodeEnvelopeFrame(frame).leads, leads)
 })
 
@@ -216,7 +216,7 @@ test('message types and entry kinds have the numbers of the proto file', () => {
   for (const type of TYPES) {
     const [first] = sample(message, { seed: 1, numRuns: 1 })
     const value = {
-      ...sample(Buffer.alloc(1)),
+      ...envelopeOf(Buffer.alloc(1)),
       messages: [{ shard: 1, message: { ...(first as Message), type } }],
     }
     const json = JSON.stringify(Frame.toJSON(Frame.decode(encodeEnvelopeFrame(value))))
