@@ -3,6 +3,7 @@ package slotcast
 import (
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"log"
@@ -18,6 +19,12 @@ import (
 
 	"slotcast/internal/pb"
 )
+
+type streamed struct{ text string }
+
+func (s streamed) MarshalJSONTo(encoder *jsontext.Encoder) error {
+	return encoder.WriteToken(jsontext.String(s.text))
+}
 
 func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
 	type inner struct{ Text string }
@@ -37,7 +44,7 @@ func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
 	}
 	for _, value := range []any{
 		"\uFFFD", `\ufffd`, []byte{0xff}, nil, time.Now(), big.NewInt(7), []big.Int{*big.NewInt(7)}, json.RawMessage("{}"),
-		partial{nil, private{"\xff"}, errors.New("a")}, struct{ inner }{inner{"a"}},
+		partial{nil, private{"\xff"}, errors.New("a")}, struct{ inner }{inner{"a"}}, streamed{"a"},
 	} {
 		_, err := marshal([]any{value, struct{}{}})
 		check(t, err)

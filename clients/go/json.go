@@ -102,7 +102,9 @@ func findLossInFields(v reflect.Value, depth int) error {
 }
 
 func marshalsItself(v reflect.Value) bool {
-	return v.Type().Implements(reflect.TypeFor[json.Marshaler]()) ||
+	// The interface of this method is in encoding/json/v2, which GOEXPERIMENT=nojsonv2 leaves out.
+	_, isStreamed := v.Type().MethodByName("MarshalJSONTo")
+	return isStreamed || v.Type().Implements(reflect.TypeFor[json.Marshaler]()) ||
 		v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 

@@ -80,7 +80,7 @@ export class MemoryLimit {
   #collecting = false
   /** Bytes in use after the last collection. */
   #collectedTo = 0
-  /** The least bytes in use since young objects were last collected here. */
+  /** The least bytes in use since a collection of young objects was last asked for here. */
   #youngFrom = 0
   readonly #changed: (full: boolean) => void
 
@@ -182,8 +182,8 @@ export class MemoryLimit {
     this.#youngFrom = Math.min(this.#youngFrom, used)
     if (used < this.#bound * NEAR_SHARE || used - this.#youngFrom < YOUNG_BYTES_MAX) return used
     this.#process.collectYoung()
-    this.#youngFrom = usedBytes(this.#process)
-    return this.#youngFrom
+    this.#youngFrom = used
+    return used
   }
 
   #become(full: boolean): void {
