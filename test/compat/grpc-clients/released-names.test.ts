@@ -1,6 +1,7 @@
 // The gRPC calls of each release still exist, and so do the functions, classes and arguments of its clients.
 
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -18,10 +19,10 @@ import { CLIENT_PYTHON, python } from './languages/python.ts'
 const HERE = import.meta.dirname
 const ROOT = join(HERE, '../../..')
 const skip = RELEASES.some(release => earlierBuild(release) === null) && NO_EARLIER_BUILD
-
-function runTool(name: string, ...args: string[]): void {
-  runIn(ROOT, [join(ROOT, 'node_modules/.bin', name), ...args])
-}
+const BUF = join(ROOT, 'node_modules/.bin/buf')
+const TSC = join(ROOT, 'node_modules/.bin/tsc')
+/** Today's compiler refuses the type `Exact` that ts-proto wrote for 0.1 and 0.2, and a release cannot be corrected. */
+const IN_RELEASED_STUBS = /^\.tmp\/builds\/\w+\/src\/gen\/\S+ error TS(2344|2536):/
 
 test('gRPC', { skip }, () => {
   // Without slotcast/peer, which only nodes use, and which changed after 0.1.
@@ -29,7 +30,7 @@ test('gRPC', { skip }, () => {
   const imageOf = (root: string, name: string): string => {
     const image = join(ROOT, '.tmp/builds', `${name}.binpb`)
     runIn(join(root, 'proto'), [
-      join(ROOT, 'node_modules/.bin/buf'),
+      BUF,
       'build',
       '--config',
       config,
@@ -42,15 +43,15 @@ test('gRPC', { skip }, () => {
   }
   const present = imageOf(ROOT, 'present')
   for (const release of RELEASES)
-    runTool(
-      'buf',
+    runIn(ROOT, [
+      BUF,
       'breaking',
       present,
       '--config',
       config,
       '--against',
       imageOf(earlierBuild(release) ?? '', release.name),
-    )
+    ])
 })
 
 test('TypeScript', { skip }, () => {
@@ -84,7 +85,20 @@ test('TypeScript', { skip }, () => {
     include: [],
   }
   writeFileSync(join(folder, 'names.json'), JSON.stringify(config))
-  runTool('tsc', '--singleThreaded', '--project', join(folder, 'names.json'))
+  const args = [TSC, '--singleThreaded', '--project', join(folder, 'names.json')]
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+    cwd: ROOT,
+    encoding: 'utf8',
+  })
+  const errors = stdout.match(/^\S.*(\n .*)*/gm) ?? []
+  assert.ok(
+    status === 0 || (status !== null && errors.length > 0),
+    `exit code ${status}: ${stderr}`,
+  )
+  assert.deepEqual(
+    errors.filter(error => !IN_RELEASED_STUBS.test(error)),
+    [],
+  )
 })
 
 /** @param lister the command that prints the public names of the client in a checkout, one in a line */
