@@ -10,6 +10,7 @@ import { needsChromium, PATIENCE_MS, settles, textOf, visit } from './browser.ts
 import { Stage } from './stage.ts'
 
 const JOBS = 400
+const ADD_JOBS = "for n = 1, ARGV[1] do redis.call('XADD', KEYS[1], '*', 'data', n) end"
 const TOKEN = 'a-join-token-of-enough-length-for-it'
 const OPTIONS = { settings: { join_token: TOKEN } }
 const LAG = 'figure[aria-label="Lag"]'
@@ -56,7 +57,8 @@ fullTest('the charts outlive a killed, a restarted and a removed node', needsChr
       )
     const queue = client.queue(name)
     await queue.configure({ maxDeliveries: 1 })
-    await queue.addMany(Array.from({ length: JOBS }, (_, data) => ({ data })))
+    // A script adds the jobs in one step. The history could record the lag between two batches of `addMany`.
+    await client.command('EVAL', ADD_JOBS, 1, name, JOBS)
     await recorded(JOBS, JOBS)
     await queue.add(0)
     await recorded(JOBS + 1)

@@ -175,7 +175,7 @@ fullTest(
         titles.map((_, i) => `${i + 1} B`),
       )
     })
-    await run('held', 'DEL held {held}:later {held}list')
+    assert.equal(await run('held', 'DEL {held}:later {held}list'), 2)
   },
 )
 

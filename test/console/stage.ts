@@ -7,7 +7,8 @@ import { after, before } from 'node:test'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { type Client, connect } from '../../src/client/index.ts'
 import { type ClusterOptions, LocalCluster } from '../chaos/cluster.ts'
-import { Connection, type Plain } from '../chaos/connection.ts'
+import { Connection, type Plain, Refused } from '../chaos/connection.ts'
+import { until } from '../support/until.ts'
 import { launch, needsChromium, PATIENCE_MS, visit } from './browser.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -85,9 +86,15 @@ export class Stage {
     }
   }
 
-  /** Sends a command to the leader of `key`. Arguments and replies are latin1. */
+  /** Sends a command to the leader of `key`, and again if the leader has changed meanwhile. Arguments and replies are latin1. */
   async askFor(key: string, ...args: (string | number)[]): Promise<Plain> {
-    return this.ask(await this.cluster.leaderOf(key), ...args)
+    let reply: Plain = null
+    const hasReachedLeader = async (): Promise<boolean> => {
+      reply = await this.ask(await this.cluster.leaderOf(key), ...args)
+      return !(reply instanceof Refused && ['MOVED', 'CLUSTERDOWN'].includes(reply.word))
+    }
+    await until(hasReachedLeader, `the leader of ${key}`, PATIENCE_MS, 50)
+    return reply
   }
 
   async configure(name: string, value: number): Promise<void> {
