@@ -9,6 +9,7 @@ import type { Cluster, Leader } from './cluster.ts'
 import { type Contender, compete, cpuOf, type Driven, perSecond } from './contender.ts'
 import { Driver } from './driver.ts'
 import { DATA, QUEUE, withQueue, work } from './job-loads.ts'
+import { JAVA } from './libraries/appends.ts'
 import { least, makeRow, most } from './report.ts'
 import { ratios } from './statistics.ts'
 
@@ -34,8 +35,7 @@ export async function javaPhase(context: Context): Promise<void> {
       QUEUE,
       `${IN_FLIGHT}`,
     ]
-    // The JVM has its default flags.
-    using jvm = new Driver('the Java program', ['java', '-cp', classPath, ...args])
+    using jvm = new Driver('the Java program', [...JAVA, '-cp', classPath, ...args])
     await weigh(context, jvm, weighed)
     await race(context, cluster, jvm, round)
   } finally {

@@ -18,6 +18,8 @@ import { ask } from '../redis.ts'
 export const APPENDS_IN_FLIGHT = 4_096
 export const LANGUAGES = { go, java, python }
 export type Language = keyof typeof LANGUAGES
+/** The JVM is not tuned, like the one that loads Kafka. The flag only turns off a warning, as the manual recommends. */
+export const JAVA = ['java', '--enable-native-access=ALL-UNNAMED']
 
 const source = (name: string): string => join(import.meta.dirname, name)
 /** Each takes the directory of an earlier build, whose library then comes before that of this build. */
@@ -34,8 +36,7 @@ const COMMANDS: Readonly<Record<Language, (file: string, earlier?: string) => st
       buildMaven(join(earlier, 'clients/java'))
       path.unshift(join(earlier, 'clients/java/client/target/classes'))
     }
-    // The JVM has its default flags, as the one that loads Kafka has.
-    return ['java', '-cp', path.join(':'), source(file)]
+    return [...JAVA, '-cp', path.join(':'), source(file)]
   },
   python: (file, earlier) => {
     python.build()
