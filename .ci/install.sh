@@ -135,6 +135,11 @@ start_engine() {
   return 1
 }
 
+# The stage kubernetes also builds the images of releases 0.4 and 0.5, which begin from Node.js 24.
+make_released_base_image() {
+  [[ -z $engine_tool ]] || NODE_MAJOR=24 "$engine_tool" up
+}
+
 # with_kubernetes COMMAND...: a Kubernetes that is started here ends with the command, since even an idle one takes CPU time.
 with_kubernetes() {
   local tool=${KUBERNETES_TOOL:-../shared/tools/kubernetes} status
