@@ -173,10 +173,11 @@ test('a row that is not UTF-8 is rejected, and the rows around it become jobs', 
   await soon(async () => (await dataIn('ascii')).length === 2, 'two jobs')
   await relay.prints(['rejected the row at position 2', 'invalid byte sequence'])
   assert.deepEqual(await dataIn('ascii'), ['1', '3'])
-  const { rows } = await ascii.query(
-    'SELECT position::int FROM slotcast_outbox WHERE error IS NOT NULL',
-  )
-  assert.deepEqual(rows, [{ position: 2 }])
+  const rejected = async () =>
+    (await ascii.query('SELECT position::int FROM slotcast_outbox WHERE error IS NOT NULL')).rows
+  // The relay logs a rejection before it marks the row.
+  await soon(async () => (await rejected()).length > 0, 'a row is marked')
+  assert.deepEqual(await rejected(), [{ position: 2 }])
   await ascii.end()
 })
 
