@@ -3,7 +3,7 @@
 // More seeds: `npm run sim -- --queues --seeds 1..2000`.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { IS_FULL } from '../support/full.ts'
 import { runJournals } from './queue-model/journals/run.ts'
 import { runServices } from './queue-model/services-run.ts'
@@ -59,36 +59,27 @@ const MUST_HAPPEN_TO_JOURNALS = [
   ...['letters stranded', 'adds of children held up'],
 ]
 
-/** A test for each seed, because the limit on a test's time would otherwise count for all of them together. */
-function trySeeds(claim: string, run: typeof runServices, seeds: number, must: readonly string[]) {
-  const happenedIn: string[][] = []
-  const trySeed = (seed: number): string[] => {
-    const { failure, scenario, counts } = run(seed)
-    assert.equal(failure, null, `${scenario.slice(-40).join('\n')}\nseed ${seed}: ${failure}`)
-    happenedIn[seed] = [...counts].filter(([, count]) => count > 0).map(([what]) => what)
-    return happenedIn[seed]
-  }
-  const all = Array.from({ length: seeds }, (_, i) => i + 1)
-  for (const seed of all) test(`${claim}: seed ${seed}`, () => void trySeed(seed))
-  test(claim, () => {
-    const happened = new Set(all.flatMap(seed => happenedIn[seed] ?? trySeed(seed)))
-    assert.deepEqual(
-      must.filter(what => !happened.has(what)),
-      [],
-    )
-  })
+async function trySeeds(
+  t: TestContext,
+  run: typeof runServices,
+  seeds: number,
+  must: readonly string[],
+) {
+  const happened = new Set<string>()
+  for (let seed = 1; seed <= seeds; seed += 1)
+    await t.test(`seed ${seed}`, () => {
+      const { failure, scenario, counts } = run(seed)
+      assert.equal(failure, null, `${scenario.slice(-40).join('\n')}\nseed ${seed}: ${failure}`)
+      for (const [what, count] of counts) if (count > 0) happened.add(what)
+    })
+  assert.deepEqual(
+    must.filter(what => !happened.has(what)),
+    [],
+  )
 }
 
-trySeeds(
-  'services that share queues lose, hide and reorder no job',
-  runServices,
-  SEEDS,
-  MUST_HAPPEN,
-)
+test('services that share queues lose, hide and reorder no job', t =>
+  trySeeds(t, runServices, SEEDS, MUST_HAPPEN))
 
-trySeeds(
-  'jobs keep their steps, and get their signals and the outcomes of their children',
-  runJournals,
-  JOURNAL_SEEDS,
-  MUST_HAPPEN_TO_JOURNALS,
-)
+test('jobs keep their steps, and get their signals and the outcomes of their children', t =>
+  trySeeds(t, runJournals, JOURNAL_SEEDS, MUST_HAPPEN_TO_JOURNALS))
