@@ -13,7 +13,7 @@ import {
   releasesFrom,
 } from '../../support/earlier-build.ts'
 import { variants } from '../../support/full.ts'
-import { go, runIn } from './languages/go.ts'
+import { go, RUN_MS_MAX, runIn } from './languages/go.ts'
 import { CLIENT_PYTHON, python } from './languages/python.ts'
 
 const HERE = import.meta.dirname
@@ -22,7 +22,7 @@ const skip = RELEASES.some(release => earlierBuild(release) === null) && NO_EARL
 const BUF = join(ROOT, 'node_modules/.bin/buf')
 const TSC = join(ROOT, 'node_modules/.bin/tsc')
 /** Today's compiler refuses the type `Exact` that ts-proto wrote for 0.1 and 0.2, and a release cannot be corrected. */
-const IN_RELEASED_STUBS = /^\.tmp\/builds\/\w+\/src\/gen\/\S+ error TS(2344|2536):/
+const IN_RELEASED_STUBS = /^\.tmp\/builds\/(e8b5b7b|3a69e18f)\/src\/gen\/\S+ error TS(2344|2536):/
 
 test('gRPC', { skip }, () => {
   // Without slotcast/peer, which only nodes use, and which changed after 0.1.
@@ -89,6 +89,7 @@ test('TypeScript', { skip }, () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: ROOT,
     encoding: 'utf8',
+    timeout: RUN_MS_MAX,
   })
   const errors = stdout.match(/^\S.*(\n .*)*/gm) ?? []
   assert.ok(

@@ -19,7 +19,7 @@ import { missingGo } from '../../../support/go.ts'
 import { directory, type Language } from './language.ts'
 
 /** A compiler on a busy machine, with modules that may have to be fetched. */
-const RUN_MS_MAX = 240_000
+export const RUN_MS_MAX = 240_000
 const HOME = join(tmpdir(), `slotcast-go-${userInfo().uid}`)
 
 export const GO_CLIENT = join(import.meta.dirname, '../../../../clients/go')
