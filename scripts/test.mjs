@@ -56,9 +56,10 @@ const SUITES = {
     jobs: 3,
     minutes: process.argv.includes('--full') ? 45 : 20,
   },
-  chaos: { files: ['test/chaos/**/!(soak).test.ts'], jobs: 3 },
-  // Its limit on the time of a write needs CPU time that other clusters would take.
+  chaos: { files: ['test/chaos/**/!(soak|outbox-failover).test.ts'], jobs: 3 },
+  // These two limit the time of a write and of a recovery, so they need CPU time that other clusters would take.
   soak: { files: ['test/chaos/soak.test.ts'] },
+  'outbox-failover': { files: ['test/chaos/outbox-failover.test.ts'] },
   compose: { files: within('compose'), jobs: 2 },
   kubernetes: { files: within('kubernetes'), minutes: 30 },
   package: { files: within('package'), jobs: 2 },

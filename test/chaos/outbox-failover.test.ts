@@ -56,6 +56,7 @@ async function flows(site: Site, client: Client, route: Route): Promise<number> 
   )
   const isJob = async () => (await client.command('XLEN', queue)) === before + 1
   await until(isJob, `a fresh row of ${route} becomes one job`, leftMs(), 50)
+  assert.ok(leftMs() > 0, `the job of ${route} was only seen after ${RECOVERY_MS - leftMs()} ms`)
   const older = `SELECT FROM ${route} WHERE position <= $1 AND position <> ALL($2) LIMIT 1`
   const values = [fresh?.['position'], site.lockedIn(route)]
   const areGone = async () => (await site.primary.sql(older, values)).length === 0
