@@ -114,6 +114,22 @@ def test_a_worker_takes_no_more_than_its_concurrency_and_keeps_its_leases(client
     assert client.command("XLEN", name) == 5
 
 
+def test_idle_threads_all_wake_for_jobs_that_come_together_and_end_with_the_worker(client: Client, name: str) -> None:
+    queue, together = client.queue(name), threading.Barrier(20, timeout=10)
+    threads: list[threading.Thread] = []
+
+    def handle(job: Job[int]) -> None:
+        together.wait()
+        threads.append(threading.current_thread())
+
+    with queue.work(handle, concurrency=20):
+        for _ in range(3):
+            queue.add_many(map(slotcast.NewJob, range(20)))
+            until(lambda: client.command("XLEN", name) == 0)
+    assert len(threads) == 60
+    until(lambda: not any(thread.is_alive() for thread in threads))
+
+
 def test_a_handler_learns_that_its_lease_is_lost(client: Client, name: str) -> None:
     queue = client.queue(name)
     lost: SimpleQueue[bool] = SimpleQueue()

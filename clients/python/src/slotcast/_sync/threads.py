@@ -18,7 +18,10 @@ class Threads(Runner):
     def __init__(self, handle: Callable[[Attempt, Threads], JobOutcome]) -> None:
         self._handle = handle
         self._loop = asyncio.get_running_loop()
-        self._waiting: queue.SimpleQueue[Attempt | None] = queue.SimpleQueue()
+        # A queue would wake a thread for each job, which costs more than a short job. None ends a thread.
+        self._waiting: deque[Attempt | None] = deque()
+        self._wakings: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self._is_thread_woken = False
         self._count = 0
         self._busy = 0
         # Waking the loop costs more than a short job, so it takes all news at once. None stands for a start.
@@ -40,11 +43,12 @@ class Threads(Runner):
                     continue
                 self._count += 1
             self._busy += 1
-            self._waiting.put(attempt)
+            self._waiting.append(attempt)
+        self._wake_thread()
 
     def close(self) -> None:
-        for _ in range(self._count):
-            self._waiting.put(None)
+        self._waiting.extend([None] * self._count)
+        self._wake_thread()
 
     def tell(self, attempt: Attempt, outcome: JobOutcome | None) -> None:
         """Handlers' threads call only this method."""
@@ -64,8 +68,26 @@ class Threads(Runner):
                 self._busy -= 1
                 self.on_end(attempt, outcome)
 
+    def _wake_thread(self) -> None:
+        if self._waiting and not self._is_thread_woken:
+            self._is_thread_woken = True
+            self._wakings.put(None)
+
+    def _take_attempt(self) -> Attempt | None:
+        while True:
+            try:
+                attempt = self._waiting.popleft()
+            except IndexError:
+                self._wakings.get()
+                # In this order, a thread either finds a new job or is woken again.
+                self._is_thread_woken = False
+            else:
+                # The handler may block, so the jobs that are left need another thread.
+                self._wake_thread()
+                return attempt
+
     def _serve(self) -> None:
-        while attempt := self._waiting.get():
+        while attempt := self._take_attempt():
             try:
                 # The thread goes on to other jobs, which must not see the variables of this one.
                 outcome = contextvars.Context().run(self._handle, attempt, self)
