@@ -71,7 +71,9 @@ class Threads(Runner):
     def _wake_thread(self) -> None:
         if self._waiting and not self._is_thread_woken:
             self._is_thread_woken = True
-            self._wakings.put(None)
+            # A woken thread may wait long for the interpreter's lock, so each wakes two and their number doubles.
+            for _ in range(min(2, len(self._waiting))):
+                self._wakings.put(None)
 
     def _take_attempt(self) -> Attempt | None:
         while True:
