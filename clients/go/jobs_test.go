@@ -26,6 +26,10 @@ func (s streamed) MarshalJSONTo(encoder *jsontext.Encoder) error {
 	return encoder.WriteToken(jsontext.String(s.text))
 }
 
+type appended struct{ text string }
+
+func (a appended) AppendText(b []byte) ([]byte, error) { return append(b, a.text...), nil }
+
 func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
 	type inner struct{ Text string }
 	type private struct{ text string }
@@ -44,7 +48,7 @@ func TestWhatJSONWouldChangeIsRefused(t *testing.T) {
 	}
 	for _, value := range []any{
 		"\uFFFD", `\ufffd`, []byte{0xff}, nil, time.Now(), big.NewInt(7), []big.Int{*big.NewInt(7)}, json.RawMessage("{}"),
-		partial{nil, private{"\xff"}, errors.New("a")}, struct{ inner }{inner{"a"}}, streamed{"a"},
+		partial{nil, private{"\xff"}, errors.New("a")}, struct{ inner }{inner{"a"}}, streamed{"a"}, appended{"a"},
 	} {
 		_, err := marshal([]any{value, struct{}{}})
 		check(t, err)

@@ -105,7 +105,8 @@ func marshalsItself(v reflect.Value) bool {
 	// The interface of this method is in encoding/json/v2, which GOEXPERIMENT=nojsonv2 leaves out.
 	_, isStreamed := v.Type().MethodByName("MarshalJSONTo")
 	return isStreamed || v.Type().Implements(reflect.TypeFor[json.Marshaler]()) ||
-		v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]())
+		v.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]()) ||
+		v.Type().Implements(reflect.TypeFor[encoding.TextAppender]())
 }
 
 // unmarshal's errors are to follow "the data is" or the like.
