@@ -43,7 +43,7 @@ test('nor one that V8 has begun by itself just before, in a large heap', () => {
 
 test('young buffers are freed in a large heap, also behind other immediates', () => {
   const program = `
-    import { setTimeout } from 'node:timers/promises'
+    import { setImmediate as nextTurn } from 'node:timers/promises'
     import { makeProcessPort } from '${new URL('../../../src/system/process.ts', import.meta.url)}'
     const port = makeProcessPort(2 ** 30)
     globalThis.kept = Array.from({ length: 1_500_000 }, (_, i) => [i])
@@ -53,7 +53,9 @@ test('young buffers are freed in a large heap, also behind other immediates', ()
     for (let i = 0; i < 2; i += 1) {
       setImmediate(() => {})
       port.collectYoung()
-      await setTimeout(20)
+      // The collector gives way in the first turn, and collects in the second.
+      await nextTurn()
+      await nextTurn()
     }
     console.log(buffers - port.memory().buffers)`
   assert.ok(Number(run(program)) > 9e6)
