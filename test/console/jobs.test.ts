@@ -274,8 +274,8 @@ test(
     const setUser = (line: string) => stage().client.command('ACL', 'SETUSER', ...line.split(' '))
     await setUser('reader on >pw ~* +@read')
     await setUser('stranger on >pw ~other* +@read')
-    await setUser('default resetpass >other')
-    t.after(() => setUser('default nopass'))
+    await stage().setPassword('other')
+    t.after(() => stage().setPassword(null))
     await stage().visit('queues/secret?state=dead', async page => {
       await logIn(page, 'reader', 'pw')
       const link = section(page, 'Jobs').getByRole('link', { name: 'j', exact: true })

@@ -232,8 +232,8 @@ test(
   async t => {
     const setUser = (line: string) => stage().client.command('ACL', 'SETUSER', ...line.split(' '))
     await setUser('reader on >sécret ~* &* +@read')
-    await setUser('default resetpass >other')
-    t.after(() => setUser('default nopass'))
+    await stage().setPassword('other')
+    t.after(() => stage().setPassword(null))
     await stage().visit('', async page => {
       await logIn(page, 'reader', 'wrong')
       await page.getByText('Wrong user name or password').waitFor()

@@ -102,6 +102,17 @@ export class Stage {
       await this.ask(number, 'CONFIG', 'SET', name, value)
   }
 
+  /** Sets or removes the password of `default`. Its reply holds for one node only, so this waits for the others. */
+  async setPassword(password: string | null): Promise<void> {
+    const rules = password === null ? ['nopass'] : ['resetpass', `>${password}`]
+    await this.client.command('ACL', 'SETUSER', 'default', ...rules)
+    for (const { number } of this.cluster.nodes) {
+      const hasChanged = async (): Promise<boolean> =>
+        (await this.ask(number, 'PING')) instanceof Refused === (password !== null)
+      await until(hasChanged, `the password on n${number}`, PATIENCE_MS, 50)
+    }
+  }
+
   /** Starts examples/typescript/shop.ts, and waits until its workers run. The caller ends it. */
   async openShop(): Promise<ChildProcess> {
     const args = [
