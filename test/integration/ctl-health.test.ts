@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { Overview } from '../../src/api/schemas/overview.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { askAt } from '../chaos/connection.ts'
 import { earlierBuild, NO_EARLIER_BUILD, RELEASE_0_4 } from '../support/earlier-build.ts'
 import { ONLY_FULL } from '../support/full.ts'
@@ -70,7 +70,9 @@ test('--timeout ends the wait for a node with the last cause', patience, async (
 })
 
 test('health of three nodes on one machine', patience, t =>
-  LocalCluster.run({ node: { host_label: 'box' } }, async cluster => {
+  LocalCluster.run({ node: { host_label: 'box' }, settings: PATIENT }, async cluster => {
+    // A change of leader makes `health` fail for a moment.
+    await cluster.awaitHome()
     const environment = { SLOTCAST_ADDRESS: cluster.grpcAddress(1) }
     const overview = async (): Promise<Overview> =>
       (
