@@ -230,8 +230,7 @@ test(
   'a reader logs in, sees no control that changes anything, and the node refuses it too',
   needsChromium,
   async t => {
-    const setUser = (line: string) => stage().client.command('ACL', 'SETUSER', ...line.split(' '))
-    await setUser('reader on >sécret ~* &* +@read')
+    await stage().client.command('ACL', 'SETUSER', 'reader', 'on', '>sécret', '~*', '&*', '+@read')
     await stage().setPassword('other')
     t.after(() => stage().setPassword(null))
     await stage().visit('', async page => {

@@ -102,13 +102,15 @@ export class Stage {
       await this.ask(number, 'CONFIG', 'SET', name, value)
   }
 
-  /** Sets or removes the password of `default`. Its reply holds for one node only, so this waits for the others. */
+  /** Sets or removes the password of `default`. Only one node has the change at first, so this waits for all. */
   async setPassword(password: string | null): Promise<void> {
     const rules = password === null ? ['nopass'] : ['resetpass', `>${password}`]
     await this.client.command('ACL', 'SETUSER', 'default', ...rules)
     for (const { number } of this.cluster.nodes) {
-      const hasChanged = async (): Promise<boolean> =>
-        (await this.ask(number, 'PING')) instanceof Refused === (password !== null)
+      const hasChanged = async (): Promise<boolean> => {
+        const isRefused = (await this.ask(number, 'PING')) instanceof Refused
+        return password === null ? !isRefused : isRefused
+      }
       await until(hasChanged, `the password on n${number}`, PATIENCE_MS, 50)
     }
   }
