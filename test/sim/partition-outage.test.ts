@@ -103,3 +103,26 @@ for (const [name, fault] of Object.entries({ kill, pause }))
       const plain = { queue: KEYS[index], listed: 'dead', allowPartial: true }
       assert.match(site.call('list', plain).text, named)
     })
+
+for (const wasSlow of [false, true])
+  test(`a slow shard of the name hides no job of a queue that was made again${wasSlow ? ', also the second time' : ''}`, () => {
+    const site = filled('made again')
+    const home = site.at
+    const stale = site.followers('q')[0]
+    const whileSlow = (method, request) => {
+      site.at = stale
+      const resume = pause(site, home)
+      const outcome = site.begin(method, request)
+      site.pass(600)
+      resume()
+      return outcome()
+    }
+    site.at = stale
+    assert.deepEqual(site.call('locate'), KEYS)
+    if (wasSlow) assert.deepEqual(whileSlow('locate'), KEYS)
+    site.at = home
+    assert.equal(site.call('delete'), true)
+    site.call('locate', { partitions: 5 })
+    site.put([{ id: 'a' }])
+    assert.equal(whileSlow('get', { by: 'id', name: 'a' })?.state, 'waiting')
+  })

@@ -16,12 +16,14 @@ import {
   reasonOf,
 } from './commands.ts'
 import { type KnownLayout, Layout } from './layout.ts'
+import { Outage } from './outage.ts'
 import { itemsOf, numberIn, textIn } from './replies.ts'
+import { search } from './search.ts'
 
 const LAYOUTS_MAX = 256
 /** How long a known layout waits to be confirmed. */
 const CONFIRM_MS: Ms = 250
-/** After that has failed, it is used without asking for so long. */
+/** After that has failed, the leader of the name is not asked first for so long. */
 const UNCONFIRMED_MS: Ms = 2_000
 
 export function isDeleting(layout: Layout): boolean {
@@ -81,16 +83,11 @@ export class Locator {
 
   /** Like `read`, but with what is known if the leader is slow. @param assumed partitions, if the node knows none */
   lookUp(done: Done<Layout | null>, assumed = 0): void {
-    const { ports, caller } = this.#commands
-    const { clock } = ports
+    const { clock } = this.#commands.ports
     const words = ['XJOB', 'PARTITIONS', this.#name]
     const layout = this.guess() ?? new Layout(this.#name, assumed)
     const known = this.#known.get(this.#id)
-    const standIn = (): void =>
-      // The queue was deleted and is plain now, so its old partitions would hide its jobs.
-      isPlain(ports.localValue(latin1Of(this.#name), caller.database))
-        ? this.read(done)
-        : done(ports.denial(caller, words) ?? layout)
+    const standIn = (): void => this.#standIn(layout, done)
     if (layout.partitions === 0) this.read(done)
     else if (clock.monotonic() < (known?.trustedUntil ?? 0)) this.#commands.soon(standIn)
     else {
@@ -132,6 +129,31 @@ export class Locator {
     if (!this.#commands.knowsPartitions) attempt(plain, done)
     else if (guessed === null ? asksFirst : guessed.partitions > 0) look(null)
     else tryPlain()
+  }
+
+  /**
+   * Uses `layout` if one of its partitions still exists. The queue may have been deleted and made again with another
+   * count, and its old partitions would then hide its jobs.
+   */
+  #standIn(layout: Layout, done: Done<Layout | null>): void {
+    const commands = this.#commands
+    const { ports, caller } = commands
+    const denial = ports.denial(caller, ['XJOB', 'PARTITIONS', this.#name])
+    const outage = new Outage(commands)
+    const shardOfName = outage.shardOf(this.#name)
+    const elsewhere = layout.keys.findIndex(key => outage.shardOf(key) !== shardOfName)
+    const ask = (index: number, end: Done<Layout | null>): void => {
+      const key = layout.keys[index] as string
+      commands.persist(['XJOB', 'PARTITIONS', key], reply => {
+        if (isError(reply)) end(outage.named(key, reply))
+        else end(itemsOf(reply).length > 0 ? layout : null)
+      })
+    }
+    const take: Done<Layout | null> = found =>
+      found === null || (isError(found) && !isFailover(found)) ? this.read(done) : done(found)
+    if (denial !== null) done(denial)
+    else if (isPlain(ports.localValue(latin1Of(this.#name), caller.database))) this.read(done)
+    else search(commands, layout, Math.max(0, elsewhere), ask, take)
   }
 
   #keep(count: number, settings: string, isListed = true): Layout {
