@@ -44,7 +44,7 @@ const SUITES = {
   long: { files: withLongTests, minutes: 5, jobs: CORES, flags: ['--test-name-pattern=@long'] },
   unit: { files: within('unit'), minutes: 5, jobs: Math.max(1, CORES - 1) },
   simulated: {
-    files: ['test/support/together/simulated.ts', 'test/fuzz/released-logs.test.ts'],
+    files: ['test/support/together/{fuzzed,simulated}.ts', 'test/fuzz/released-logs.test.ts'],
     singly: within('fuzz', 'sim'),
     minutes: 5,
     jobs: 2,

@@ -22,18 +22,18 @@ import { TABLES } from './backup/tables.ts'
 import { TENANTS } from './backup/tenants.ts'
 import { WHOLE } from './backup/whole.ts'
 
-/** The default run has the first case of each subject. */
+/** The default run has the first cases of each subject. */
 const CASES = [
   ...variants(Object.entries(OPERATING)),
   ...variants(Object.entries(MISTAKES)),
   ...variants(Object.entries(SINGLE_KEYS)),
   ...variants(Object.entries(QUEUES)),
-  ...variants(Object.entries(PARTITIONED), 4),
-  ...variants(Object.entries(NEW_APPLICATION), 4),
+  ...variants(Object.entries(PARTITIONED), 2),
+  ...variants(Object.entries(NEW_APPLICATION), 2),
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
-  ...variants(Object.entries(TABLES), 4),
+  ...variants(Object.entries(TABLES), 2),
   ...Object.entries(TENANTS),
   ...Object.entries(JOURNALS),
   ...variants(Object.entries(LARGE), 0),

@@ -7,6 +7,7 @@ import type { Overview } from '../../src/api/schemas/overview.ts'
 import type { QueuePage } from '../../src/api/schemas/queues.ts'
 import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt, type Plain, Refused } from '../chaos/connection.ts'
+import { ONLY_FULL } from '../support/full.ts'
 import { eventually } from '../support/until.ts'
 import { run, SLOTCAST } from './ctl-process.ts'
 
@@ -16,7 +17,7 @@ const ID_BYTES = 60_000
 
 test(
   'health names the queue whose ids fill a node, and shortening cures it',
-  { timeout: 120_000 },
+  { skip: ONLY_FULL, timeout: 120_000 },
   () =>
     LocalCluster.run({ nodes: 1, settings }, async cluster => {
       const ctl = async (line: string, code = 0): Promise<string> => {

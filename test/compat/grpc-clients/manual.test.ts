@@ -1,5 +1,6 @@
 // Runs the README's program, and then every example of the task pages in each language, in the order in which a reader
-// meets them and on one cluster. MANUAL_PAGES=flows,topics limits the run to some pages.
+// meets them and on one cluster. The default run builds them all, but runs most pages in one language, in turn.
+// MANUAL_PAGES=flows,topics limits the run to some pages.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -10,6 +11,7 @@ import { type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
 import { startCluster } from '../../../src/testing/cluster.ts'
 import { createTable, drained, jobsIn, startRelay } from '../../integration/outbox/relays.ts'
+import { IS_FULL } from '../../support/full.ts'
 import { PASSWORD, startPostgres } from '../../support/postgres.ts'
 import { POSTGRES } from '../../support/redis-servers.ts'
 import { until } from '../../support/until.ts'
@@ -172,13 +174,14 @@ test('the examples of the manual run', { timeout: 1_200_000 }, async t => {
     await t.test(`${LANGUAGE_PAGES[fence]}.md`, async () =>
       assertPrints((await programs.run(fence, 'language_page')).stdout, ['49']),
     )
-  for (const { page, steps } of pages)
+  for (const [i, { page, steps }] of pages.entries())
     await t.test(`${page}.md`, { skip: page === 'outbox' && POSTGRES.missing }, async t => {
       if (page === 'outbox') return await runOutbox(t, programs, steps, cluster)
       if (page === 'first-worker') {
         await runFirstWorker(programs, steps.splice(0, 2) as Example[])
         assert.equal(await (await cluster.connect()).streams.length('mail'), 0)
       }
-      await runSteps(t, programs, steps)
+      const fences = programs.fences.filter((_, n, all) => IS_FULL || n === i % all.length)
+      await runSteps(t, { ...programs, fences }, steps)
     })
 })

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { LocalCluster } from '../../chaos/cluster.ts'
+import { variants } from '../../support/full.ts'
 import { startPostgres } from '../../support/postgres.ts'
 import { directory } from './languages/language.ts'
 import { PACKAGE, python, tools } from './languages/python.ts'
@@ -60,7 +61,7 @@ describe('the Python client', { concurrency: true }, () => {
     await LocalCluster.run({}, async cluster => {
       const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
       // Each part has a time limit of its own.
-      for (const part of [WITH_PROCESSES.map(file => `--ignore=${file}`), WITH_PROCESSES])
+      for (const part of variants([WITH_PROCESSES.map(file => `--ignore=${file}`), WITH_PROCESSES]))
         await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider', ...part], {
           CLUSTER_ADDRESSES: addresses,
           DATABASE_URL: database.url,

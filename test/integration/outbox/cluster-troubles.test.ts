@@ -7,6 +7,7 @@ import { crc32 } from 'node:zlib'
 import { partitionKeysOf } from '../../../src/base/partitions.ts'
 import { type Client, connect } from '../../../src/client/client.ts'
 import { LocalCluster } from '../../chaos/cluster.ts'
+import { fullTest } from '../../support/full.ts'
 import { startPostgres } from '../../support/postgres.ts'
 import { Rig } from '../backup/rig.ts'
 import { createTable, drained, jobsIn, startRelay, WAIT_MS } from './relays.ts'
@@ -158,8 +159,10 @@ async function nameLedBy(cluster: LocalCluster, prefix: string, node: number) {
 describe('the relay and its cluster', { concurrency: 2 }, () => {
   test('a shard that is down holds up neither other queues nor other partitions', () =>
     LocalCluster.run({ settings: { replicas_per_shard: 1, shards: 3 } }, shardIsDown))
-  test('rows wait in order for a partitioned queue that was deleted or lost, until its restore', () =>
-    LocalCluster.run({ nodes: 1 }, queueIsLost))
+  fullTest(
+    'rows wait in order for a partitioned queue that was deleted or lost, until its restore',
+    () => LocalCluster.run({ nodes: 1 }, queueIsLost),
+  )
   test('a row of an idle queue passes the backlog of another', () =>
     LocalCluster.run({ nodes: 1 }, queueHasBacklog))
 })

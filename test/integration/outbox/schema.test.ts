@@ -12,6 +12,7 @@ import {
   programIn,
   RELEASE_0_5,
 } from '../../support/earlier-build.ts'
+import { fullTest } from '../../support/full.ts'
 import { startPostgres } from '../../support/postgres.ts'
 import { until } from '../../support/until.ts'
 import type { Watched } from '../../support/watched.ts'
@@ -134,58 +135,65 @@ async function standingBy(start: () => Watched, active: Awaited<ReturnType<typeo
   }
 }
 
-test('a table of 0.5 works, is upgraded under a running relay, and is then closed to a relay of 0.5', async t => {
-  const build = earlierBuild(RELEASE_0_5)
-  if (build === null) return t.skip(NO_EARLIER_BUILD)
-  const program = programIn(build)
-  const name = 'slotcast_outbox'
-  await database.sql(
-    execFileSync(process.execPath, [program, 'outbox', 'schema'], { encoding: 'utf8' }),
-  )
-  const insertion = (n: number) =>
-    `INSERT INTO ${name} (queue, data, id) VALUES ('old', '0', '${n}')`
-  const startOld = () => runRelay([database.url, '--address', cluster.seeds.join()], [], program)
-  {
-    using old = startOld()
-    await old.prints(['this relay works'])
-    await assert.rejects(upgrade(name), /A relay of Slotcast 0.5 works on slotcast_outbox/)
-  }
-  using relay = await startRelay(database.url, cluster.seeds, name)
-  await database.sql(insertion(1))
-  await drained(database, name)
-  using old = await standingBy(startOld, relay)
-  // A relay of 0.5 that gets the lock would make the upgrade refuse.
-  old.child.kill('SIGSTOP')
+fullTest(
+  'a table of 0.5 works, is upgraded under a running relay, and is then closed to a relay of 0.5',
+  async t => {
+    const build = earlierBuild(RELEASE_0_5)
+    if (build === null) return t.skip(NO_EARLIER_BUILD)
+    const program = programIn(build)
+    const name = 'slotcast_outbox'
+    await database.sql(
+      execFileSync(process.execPath, [program, 'outbox', 'schema'], { encoding: 'utf8' }),
+    )
+    const insertion = (n: number) =>
+      `INSERT INTO ${name} (queue, data, id) VALUES ('old', '0', '${n}')`
+    const startOld = () => runRelay([database.url, '--address', cluster.seeds.join()], [], program)
+    {
+      using old = startOld()
+      await old.prints(['this relay works'])
+      await assert.rejects(upgrade(name), /A relay of Slotcast 0.5 works on slotcast_outbox/)
+    }
+    using relay = await startRelay(database.url, cluster.seeds, name)
+    await database.sql(insertion(1))
+    await drained(database, name)
+    using old = await standingBy(startOld, relay)
+    // A relay of 0.5 that gets the lock would make the upgrade refuse.
+    old.child.kill('SIGSTOP')
 
-  // Neither the upgrade nor its repetition makes an insert wait for the open transaction.
-  const [open, writer] = [await database.connect(), await database.connect()]
-  await open.query(`BEGIN; ${insertion(2)}`)
-  const upgraded = upgrade(name)
-  const isTrying = async () =>
-    (await database.sql(`SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'`)).length > 0
-  await Promise.race([until(isTrying, 'the upgrade waits', WAIT_MS), upgraded])
-  await writer.query(insertion(3))
-  await open.query('COMMIT')
-  await upgraded
-  await drained(database, name)
-  await open.query(`BEGIN; ${insertion(4)}`)
-  await upgrade(name)
-  await open.query('COMMIT')
-  await drained(database, name)
+    // Neither the upgrade nor its repetition makes an insert wait for the open transaction.
+    const [open, writer] = [await database.connect(), await database.connect()]
+    await open.query(`BEGIN; ${insertion(2)}`)
+    const upgraded = upgrade(name)
+    const isTrying = async () =>
+      (await database.sql(`SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'`)).length > 0
+    await Promise.race([until(isTrying, 'the upgrade waits', WAIT_MS), upgraded])
+    await writer.query(insertion(3))
+    await open.query('COMMIT')
+    await upgraded
+    await drained(database, name)
+    await open.query(`BEGIN; ${insertion(4)}`)
+    await upgrade(name)
+    await open.query('COMMIT')
+    await drained(database, name)
 
-  relay.child.kill('SIGTERM')
-  await relay.ended
-  await writer.query(
-    `INSERT INTO ${name} (queue, data, id, options) VALUES ('old', '0', '5', '{"timeoutMs": 9}')`,
-  )
-  await Promise.all([open.end(), writer.end()])
-  old.child.kill('SIGCONT')
-  await old.prints(['this relay works', 'column "created_at" does not exist'])
-  using restarted = startOld()
-  assert.notEqual(await restarted.ended, 0)
-  await sleep(500)
-  assert.equal((await jobsIn(client, 'old')).length, 4)
-  using _ = await startRelay(database.url, cluster.seeds, name)
-  await drained(database, name)
-  assert.deepEqual((await jobsIn(client, 'old')).at(-1), { data: '0', id: '5', 'timeout-ms': '9' })
-})
+    relay.child.kill('SIGTERM')
+    await relay.ended
+    await writer.query(
+      `INSERT INTO ${name} (queue, data, id, options) VALUES ('old', '0', '5', '{"timeoutMs": 9}')`,
+    )
+    await Promise.all([open.end(), writer.end()])
+    old.child.kill('SIGCONT')
+    await old.prints(['this relay works', 'column "created_at" does not exist'])
+    using restarted = startOld()
+    assert.notEqual(await restarted.ended, 0)
+    await sleep(500)
+    assert.equal((await jobsIn(client, 'old')).length, 4)
+    using _ = await startRelay(database.url, cluster.seeds, name)
+    await drained(database, name)
+    assert.deepEqual((await jobsIn(client, 'old')).at(-1), {
+      data: '0',
+      id: '5',
+      'timeout-ms': '9',
+    })
+  },
+)
