@@ -126,3 +126,56 @@ for (const wasSlow of [false, true])
     site.put([{ id: 'a' }])
     assert.equal(whileSlow('get', { by: 'id', name: 'a' })?.state, 'waiting')
   })
+
+test('a node that remembers a deleted queue does not wait for a shard that the new one lacks', () => {
+  const site = filled('third shard')
+  const home = site.at
+  const [stale, third] = site.followers('q')
+  site.at = stale
+  site.call('locate')
+  site.at = home
+  site.call('delete')
+  site.call('locate', { partitions: 1 })
+  site.put([{ id: 'a' }])
+  kill(site, third)
+  site.at = stale
+  const resume = pause(site, home)
+  const outcome = site.begin('get', { by: 'id', name: 'a' })
+  site.pass(400)
+  resume()
+  assert.equal(outcome()?.state, 'waiting')
+})
+
+test("a node's replica of the name outweighs partitions that a deleted queue has left", () => {
+  const site = new Site('left over', { shards: 3 })
+  site.pass(3_000)
+  const home = site.leader('q')
+  const stale = site.followers('q')[0]
+  site.at = stale
+  site.call('locate', { partitions: PARTITIONS })
+  site.at = home
+  site.call('delete')
+  const stray = KEYS.find(key => site.leader(key) !== home)
+  new RedisClient(site, site.leader(stray)).ask(`XADD ${stray} * data 1`)
+  site.call('locate', { partitions: 5 })
+  site.put([{ id: 'a' }])
+  site.pass(100)
+  site.at = stale
+  const resume = pause(site, home)
+  const outcome = site.begin('get', { by: 'id', name: 'a' })
+  site.pass(600)
+  resume()
+  assert.equal(outcome()?.state, 'waiting')
+})
+
+test('a partial list soon names the shard that has all partitions, and is down', () => {
+  const site = new Site('all down', { shards: 3, replicas: 1 })
+  site.pass(3_000)
+  site.at = site.followers('q')[0]
+  site.call('locate', { partitions: 1 })
+  pause(site, site.leader('q'))
+  const began = site.scheduler.now
+  const { text } = site.call('list', { listed: 'waiting', allowPartial: true })
+  assert.match(text, /\(shard \d+ does not answer\)$/)
+  assert.ok(site.scheduler.now - began < 5_000_000, `${site.scheduler.now - began} us`)
+})

@@ -75,7 +75,7 @@ function discardIfDeleted(commands: JobCommands, layout: Layout, done: () => voi
     )
   if (!commands.sharesQueues || !layout.isListed) done()
   else
-    new Locator(commands, layout.name).lookUp(now => {
+    new Locator(commands, layout.name).read(now => {
       // A deletion takes the stored settings too. If they are left, only the list has met a DEL.
       const isSame =
         now instanceof Layout &&

@@ -378,13 +378,16 @@ export class JobService {
 
   #onLayout<T>(
     caller: JobCaller,
-    request: OfQueue,
+    request: OfQueue & { readonly allowPartial?: boolean | undefined },
     fault: ErrorReply | null,
     done: Done<T>,
     attempt: (commands: JobCommands, layout: Layout, end: Done<T>) => void,
   ): Cancel {
     return this.#call(caller, request, fault, done, (commands, end) =>
-      new Locator(commands, request.queue).using(attempt.bind(null, commands), end),
+      new Locator(commands, request.queue, request.allowPartial).using(
+        attempt.bind(null, commands),
+        end,
+      ),
     )
   }
 

@@ -13,10 +13,11 @@ import {
   isKeyDenial,
   isWrongType,
   type JobCommands,
+  onSuccess,
   reasonOf,
 } from './commands.ts'
 import { type KnownLayout, Layout } from './layout.ts'
-import { Outage } from './outage.ts'
+import { ANSWER_MS, Outage, silent } from './outage.ts'
 import { itemsOf, numberIn, textIn } from './replies.ts'
 import { search } from './search.ts'
 
@@ -40,8 +41,11 @@ export class Locator {
   readonly #name: string
   readonly #id: string
   readonly #known: Map<string, KnownLayout>
+  readonly #allowsPartial: boolean
 
-  constructor(commands: JobCommands, name: string) {
+  /** @param allowsPartial the call waits only briefly for a shard that is down */
+  constructor(commands: JobCommands, name: string, allowsPartial = false) {
+    this.#allowsPartial = allowsPartial
     this.#commands = commands
     this.#name = name
     this.#id = `${commands.caller.database} ${name}`
@@ -142,18 +146,38 @@ export class Locator {
     const outage = new Outage(commands)
     const shardOfName = outage.shardOf(this.#name)
     const elsewhere = layout.keys.findIndex(key => outage.shardOf(key) !== shardOfName)
-    const ask = (index: number, end: Done<Layout | null>): void => {
-      const key = layout.keys[index] as string
-      commands.persist(['XJOB', 'PARTITIONS', key], reply => {
-        if (isError(reply)) end(outage.named(key, reply))
-        else end(itemsOf(reply).length > 0 ? layout : null)
-      })
+    const ask = (index: number, take: Done<Layout | null>): void =>
+      commands.persist(
+        ['XJOB', 'PARTITIONS', layout.keys[index] as string],
+        onSuccess(take, reply => take(itemsOf(reply).length > 0 ? layout : null)),
+      )
+    let [isOver, isReading] = [false, false]
+    const end: Done<Layout | null> = found => {
+      if (isOver) return
+      isOver = true
+      done(found)
     }
-    const take: Done<Layout | null> = found =>
-      found === null || (isError(found) && !isFailover(found)) ? this.read(done) : done(found)
-    if (denial !== null) done(denial)
-    else if (isPlain(ports.localValue(latin1Of(this.#name), caller.database))) this.read(done)
-    else search(commands, layout, Math.max(0, elsewhere), ask, take)
+    const read = (): void => {
+      if (!isOver && !isReading) this.read(found => end(outage.named(this.#name, found)))
+      isReading = true
+    }
+    if (this.#allowsPartial) commands.after(ANSWER_MS, () => end(outage.named(this.#name, silent)))
+    if (denial !== null) end(denial)
+    else if (elsewhere < 0 || this.#replicaContradicts(layout)) read()
+    else {
+      search(commands, layout, elsewhere, ask, found => (found === layout ? end(layout) : read()))
+      // The search may wait for a shard that is down, while that of the name is back.
+      commands.after(CONFIRM_MS, read)
+    }
+  }
+
+  /** Whether this node's replica of the name has a plain queue, or another number of partitions. */
+  #replicaContradicts({ partitions }: Layout): boolean {
+    const { ports, caller } = this.#commands
+    const key = latin1Of(this.#name)
+    const value = ports.localValue(key, caller.database)
+    const count = partitionCountOf(key, value)
+    return count === 0 ? isPlain(value) : count !== partitions
   }
 
   #keep(count: number, settings: string, isListed = true): Layout {
