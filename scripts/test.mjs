@@ -44,7 +44,7 @@ const SUITES = {
   long: { files: withLongTests, minutes: 5, jobs: CORES, flags: ['--test-name-pattern=@long'] },
   unit: { files: within('unit'), minutes: 5, jobs: Math.max(1, CORES - 1) },
   simulated: {
-    files: ['test/support/together/{fuzzed,simulated}.ts', 'test/fuzz/released-logs.test.ts'],
+    files: ['test/support/together/{models,simulated}.ts', 'test/fuzz/released-logs.test.ts'],
     singly: within('fuzz', 'sim'),
     minutes: 5,
     jobs: 2,
@@ -53,7 +53,8 @@ const SUITES = {
   // The full run has 5,000 clients in turn, which take over 20 minutes beside other files.
   integration: {
     files: within('integration'),
-    jobs: 3,
+    // With more files than cores, nodes stall for so long that they lose their leaders.
+    jobs: Math.min(3, CORES),
     minutes: process.argv.includes('--full') ? 45 : 20,
   },
   chaos: { files: ['test/chaos/**/!(soak|outbox-failover).test.ts'], jobs: 3 },

@@ -32,7 +32,7 @@ import {
   type StringServiceSetRequest,
 } from '../../src/gen/slotcast/v1/string_service.ts'
 import { SlotMoved } from '../../src/gen/slotcast/v1/topology.ts'
-import { LocalCluster } from '../chaos/cluster.ts'
+import { LocalCluster, PATIENT } from '../chaos/cluster.ts'
 import { Connection } from '../chaos/connection.ts'
 import { eventually } from '../support/until.ts'
 
@@ -126,7 +126,7 @@ async function blockedClients(): Promise<number> {
 before(
   async () => {
     await new Promise<void>((ready, fail) => {
-      running = LocalCluster.run({}, async made => {
+      running = LocalCluster.run({ settings: PATIENT }, async made => {
         cluster = made
         await made.awaitHome()
         leader = await made.leaderOf('{jobs}')

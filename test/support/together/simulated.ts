@@ -1,5 +1,5 @@
-// The tests of test/sim, in one process.
+// The tests of test/sim that models.ts leaves, in one process.
 
 import { runFolder } from './folder.ts'
 
-runFolder('test/sim')
+runFolder('test/sim', '**/!(queue-model|month)')
