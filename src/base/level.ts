@@ -25,6 +25,7 @@ export const LEVEL_FEATURES: readonly string[] = [
   'a producer can repeat a command that found no memory for its delivery',
   'a queue is defined and joined in one step, a job keeps its id until it is finished, a replay keeps the order of keys, one command appends a batch, a failure keeps its stack',
   'silent producers are forgotten, a late ack is ignored, a replay runs a retried job once, a restore fills a queue that was made anew, ids live in a table on disk, jobs have tenants, steps and children, nodes have zones',
+  'a caught error of a step is recorded, an id names its jobs in every call, jobs have idempotency keys, a replay has fresh steps, ordering keys have longer hashes',
 ]
 
 /** The only level of builds that name none. */
@@ -97,6 +98,16 @@ export const TENANTS_LEVEL: Level = 16
 export const JOURNAL_LEVEL: Level = 16
 /** From this level on the map stores the zones of nodes. Builds that know it announce them to each other before. */
 export const ZONES_LEVEL: Level = 16
+/** From this level on a journal keeps caught errors, and the order in which calls have ended (machine/stream/journal). */
+export const STEP_ERRORS_LEVEL: Level = 17
+/** From this level on `unique` and `replace` hold through retries, signals, removals and restores (machine/stream/jobs). */
+export const NAMESAKES_LEVEL: Level = 17
+/** From this level on a job keeps its idempotency key wherever it moves, and a replay gives it a new one and fresh steps. */
+export const JOB_KEYS_LEVEL: Level = 17
+/** From this level on a job waits only for its own ordering key and tenant (machine/stream/delivery/lanes.ts). */
+export const OWN_KEYS_LEVEL: Level = 17
+/** From this level on partitions, `keepFinished` and removals destroy no more than they say (machine/stream/jobs). */
+export const KEEPING_LEVEL: Level = 17
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -24,6 +24,8 @@ export const RELEASE_0_3: Build = { name: '0.3', commit: '246fb63e', level: 9 }
 export const RELEASE_0_4: Build = { name: '0.4', commit: '7fba833f', level: 14 }
 /** The first with batches, series and the outbox. */
 export const RELEASE_0_5: Build = { name: '0.5', commit: '5dee8361', level: 15 }
+/** The first with tenants, steps and children. */
+export const RELEASE_0_6: Build = { name: '0.6', commit: '8d253776', level: 16 }
 
 /** Oldest first. */
 export const RELEASES: readonly Build[] = [
@@ -32,6 +34,7 @@ export const RELEASES: readonly Build[] = [
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
 ]
 export const LAST_RELEASE = RELEASES.at(-1) as Build
 

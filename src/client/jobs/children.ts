@@ -145,7 +145,7 @@ export async function awaitChildren<Input>(
     if (to.schema !== null) await validate(job.fields[1] as string, to.schema)
     jobs.push(inTraceOf(parentFields, withContent(message, await throughMiddleware(job, settings))))
   }
-  const value = { queue: to.name, partitions: to.partitions, jobs, timeout }
+  const value = { queue: to.name, partitions: to.partitions, jobs, timeout, remember: undefined }
   const answer = await ask({ $case: 'children', value })
   if (answer.$case !== 'children') throw new ProtocolError('the answer has no children')
   return resultsOf(answer.value)

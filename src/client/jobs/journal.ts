@@ -90,7 +90,15 @@ export class Journal {
   /** Runs one call of the handler. Its error is never unhandled, since a handler may not get to await it. */
   call<T>(name: string, run: (ask: Ask, journal: Journal) => Promise<T>): Promise<T> {
     this.#calls += 1
-    const request = { token: this.#token, call: this.#calls, name }
+    const request = {
+      token: this.#token,
+      call: this.#calls,
+      name,
+      failed: false,
+      caught: [],
+      within: [],
+      previous: '',
+    }
     const [awaited] = this.parkedFor
     for (const names of enclosingSteps.getStore() ?? []) names.add(awaited ?? name)
     const result =

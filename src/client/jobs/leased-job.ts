@@ -66,6 +66,10 @@ export class SeriesJob implements Leased {
     return fillPattern(this.series.common.token, this.series.first + this.index)
   }
 
+  get idempotencyKey(): string {
+    return fillPattern(this.series.common.idempotencyKey, this.series.first + this.index)
+  }
+
   get data(): Buffer {
     return this.series.packed.value(this.index, this.series.dataField)
   }

@@ -61,7 +61,7 @@ export class TestJob<Data> extends Job<Data> {
     const reported: unknown[] = []
     const broker = new TestJournal(options)
     const attempt = new Attempt(
-      { ...unused, queue, id, tenant, entry, delivery, fields },
+      { ...unused, queue, id, tenant, entry, delivery, fields, idempotencyKey: entry },
       ({ progress, journal }) => {
         if (journal?.hasUnsent) broker.serve(journal)
         else reported.push(JSON.parse(String(progress)))

@@ -61,7 +61,13 @@ export class TestJournal {
     for (const { request } of journal.takeUnsent()) {
       const { token, call } = request
       try {
-        journal.take({ token, call, answer: this.#answerTo(request), permanent: false })
+        journal.take({
+          token,
+          call,
+          answer: this.#answerTo(request),
+          permanent: false,
+          endsAttempt: false,
+        })
       } catch (error) {
         journal.fail(error as Error)
       }

@@ -97,6 +97,7 @@ function readJob(
     data: EMPTY,
     delivery: 0,
     keepResult: false,
+    idempotencyKey: '',
     fields: [],
     timeout: undefined,
     series: undefined,

@@ -72,7 +72,7 @@ function addNews(frame: JobServiceWorkRequest, attempt: Attempt): number {
   if (isShort) return addDone(frame, leased)
   const { token } = leased
   if (progress !== null) frame.progress.push({ token, value: progress })
-  if (outcome !== null) frame.outcomes.push({ token, outcome, failure })
+  if (outcome !== null) frame.outcomes.push({ token, outcome, failure, rethrown: [] })
   let bytes = token.length + (progress?.length ?? 0)
   if (outcome?.$case === 'parked') bytes += Buffer.byteLength(outcome.value.cells.join())
   else if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length

@@ -245,7 +245,10 @@ export class Worker {
   }
 
   #park(attempt: Attempt): void {
-    this.#end(attempt, { $case: 'parked', value: { cells: attempt.journal?.parkedFor ?? [] } })
+    this.#end(attempt, {
+      $case: 'parked',
+      value: { cells: attempt.journal?.parkedFor ?? [], caught: [], runsAgain: false },
+    })
   }
 
   #fail(attempt: Attempt, error: unknown, job: Job<unknown> | null): void {

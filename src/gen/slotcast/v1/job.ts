@@ -161,7 +161,11 @@ export interface Job {
   /** The cells of its journal, oldest first. Only Get returns them, and a job that is done has none. */
   cells: JobCell[];
   /** Set for a child, as long as its entry exists. */
-  parent: JobParent | undefined;
+  parent:
+    | JobParent
+    | undefined;
+  /** The job was added without `keep_result`, so it has no result even when it is done. */
+  discardsResult: boolean;
 }
 
 /** A step, a sleep, a signal or a set of children. */
@@ -170,9 +174,9 @@ export interface JobCell {
   name: string;
   /** `step`, `sleep`, `signal` or `children`. */
   kind: string;
-  /** `waiting` or `done`. A signal may also have `timeout`, and children may have `failed`. */
+  /** `waiting` or `done`. A signal may also have `timeout`, and a step or children may have `failed`. */
   state: string;
-  /** The step's result or the signal's value as JSON. Unset if it has none, or more than 1 KiB. */
+  /** The step's result or error, or the signal's value, as JSON. Unset if it has none, or more than 1 KiB. */
   value?:
     | Buffer
     | undefined;
@@ -287,6 +291,11 @@ export interface JobFilter {
   idPrefix: string;
   /** The reason of the job's last failure contains this. */
   errorContains: string;
+  /**
+   * Whether the job is parked. If unset, any job fits, except that RemoveMatching leaves parked jobs alone. It needs
+   * cluster version 17.
+   */
+  parked?: boolean | undefined;
 }
 
 /**
@@ -485,6 +494,7 @@ function createBaseJob(): Job {
     waitsFor: "",
     cells: [],
     parent: undefined,
+    discardsResult: false,
   };
 }
 
@@ -558,6 +568,9 @@ export const Job: MessageFns<Job> = {
     }
     if (message.parent !== undefined) {
       JobParent.encode(message.parent, writer.uint32(186).fork()).join();
+    }
+    if (message.discardsResult !== false) {
+      writer.uint32(192).bool(message.discardsResult);
     }
     return writer;
   },
@@ -759,6 +772,14 @@ export const Job: MessageFns<Job> = {
             message.parent = JobParent.decode(reader, reader.uint32());
             continue;
           }
+          case 24: {
+            if (tag !== 192) {
+              break;
+            }
+
+            message.discardsResult = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -820,6 +841,11 @@ export const Job: MessageFns<Job> = {
         ? object.cells.map((e: any) => JobCell.fromJSON(e))
         : [],
       parent: isSet(object.parent) ? JobParent.fromJSON(object.parent) : undefined,
+      discardsResult: isSet(object.discardsResult)
+        ? globalThis.Boolean(object.discardsResult)
+        : isSet(object.discards_result)
+        ? globalThis.Boolean(object.discards_result)
+        : false,
     };
   },
 
@@ -894,6 +920,9 @@ export const Job: MessageFns<Job> = {
     if (message.parent !== undefined) {
       obj.parent = JobParent.toJSON(message.parent);
     }
+    if (message.discardsResult !== false) {
+      obj.discardsResult = message.discardsResult;
+    }
     return obj;
   },
 
@@ -937,6 +966,7 @@ export const Job: MessageFns<Job> = {
     message.parent = (object.parent !== undefined && object.parent !== null)
       ? JobParent.fromPartial(object.parent)
       : undefined;
+    message.discardsResult = object.discardsResult ?? false;
     return message;
   },
 };
@@ -1898,7 +1928,7 @@ export const JobSelector: MessageFns<JobSelector> = {
 };
 
 function createBaseJobFilter(): JobFilter {
-  return { tenant: undefined, idPrefix: "", errorContains: "" };
+  return { tenant: undefined, idPrefix: "", errorContains: "", parked: undefined };
 }
 
 export const JobFilter: MessageFns<JobFilter> = {
@@ -1911,6 +1941,9 @@ export const JobFilter: MessageFns<JobFilter> = {
     }
     if (message.errorContains !== "") {
       writer.uint32(26).string(message.errorContains);
+    }
+    if (message.parked !== undefined) {
+      writer.uint32(32).bool(message.parked);
     }
     return writer;
   },
@@ -1952,6 +1985,14 @@ export const JobFilter: MessageFns<JobFilter> = {
             message.errorContains = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.parked = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1977,6 +2018,7 @@ export const JobFilter: MessageFns<JobFilter> = {
         : isSet(object.error_contains)
         ? globalThis.String(object.error_contains)
         : "",
+      parked: isSet(object.parked) ? globalThis.Boolean(object.parked) : undefined,
     };
   },
 
@@ -1991,6 +2033,9 @@ export const JobFilter: MessageFns<JobFilter> = {
     if (message.errorContains !== "") {
       obj.errorContains = message.errorContains;
     }
+    if (message.parked !== undefined) {
+      obj.parked = message.parked;
+    }
     return obj;
   },
 
@@ -2002,6 +2047,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     message.tenant = object.tenant ?? undefined;
     message.idPrefix = object.idPrefix ?? "";
     message.errorContains = object.errorContains ?? "";
+    message.parked = object.parked ?? undefined;
     return message;
   },
 };

@@ -344,6 +344,8 @@ export interface JobServiceRetryMatchingResponse {
   count: number;
   /** Empty after the last page. */
   nextPageToken: string;
+  /** How many jobs stay dead, because a newer job has taken their `id`. */
+  superseded: number;
 }
 
 /** Request message for JobService.RemoveMatching. */
@@ -455,6 +457,8 @@ export interface JobServiceRedriveResponse {
   count: number;
   /** Empty after the last page, and if the request had no `page_token`. A page may have a `count` of 0. */
   nextPageToken: string;
+  /** How many jobs stay dead, because a newer job has taken their `id`. */
+  superseded: number;
 }
 
 /** Request message for JobService.Seek. */
@@ -2938,7 +2942,7 @@ export const JobServiceRetryMatchingRequest: MessageFns<JobServiceRetryMatchingR
 };
 
 function createBaseJobServiceRetryMatchingResponse(): JobServiceRetryMatchingResponse {
-  return { count: 0, nextPageToken: "" };
+  return { count: 0, nextPageToken: "", superseded: 0 };
 }
 
 export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatchingResponse> = {
@@ -2948,6 +2952,9 @@ export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatching
     }
     if (message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.superseded !== 0) {
+      writer.uint32(24).uint32(message.superseded);
     }
     return writer;
   },
@@ -2981,6 +2988,14 @@ export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatching
             message.nextPageToken = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.superseded = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3001,6 +3016,7 @@ export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatching
         : isSet(object.next_page_token)
         ? globalThis.String(object.next_page_token)
         : "",
+      superseded: isSet(object.superseded) ? globalThis.Number(object.superseded) : 0,
     };
   },
 
@@ -3012,6 +3028,9 @@ export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatching
     if (message.nextPageToken !== "") {
       obj.nextPageToken = message.nextPageToken;
     }
+    if (message.superseded !== 0) {
+      obj.superseded = Math.round(message.superseded);
+    }
     return obj;
   },
 
@@ -3022,6 +3041,7 @@ export const JobServiceRetryMatchingResponse: MessageFns<JobServiceRetryMatching
     const message = createBaseJobServiceRetryMatchingResponse();
     message.count = object.count ?? 0;
     message.nextPageToken = object.nextPageToken ?? "";
+    message.superseded = object.superseded ?? 0;
     return message;
   },
 };
@@ -4013,7 +4033,7 @@ export const JobServiceRedriveRequest: MessageFns<JobServiceRedriveRequest> = {
 };
 
 function createBaseJobServiceRedriveResponse(): JobServiceRedriveResponse {
-  return { count: 0, nextPageToken: "" };
+  return { count: 0, nextPageToken: "", superseded: 0 };
 }
 
 export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = {
@@ -4023,6 +4043,9 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
     }
     if (message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
+    }
+    if (message.superseded !== 0) {
+      writer.uint32(24).uint32(message.superseded);
     }
     return writer;
   },
@@ -4056,6 +4079,14 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
             message.nextPageToken = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.superseded = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4076,6 +4107,7 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
         : isSet(object.next_page_token)
         ? globalThis.String(object.next_page_token)
         : "",
+      superseded: isSet(object.superseded) ? globalThis.Number(object.superseded) : 0,
     };
   },
 
@@ -4087,6 +4119,9 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
     if (message.nextPageToken !== "") {
       obj.nextPageToken = message.nextPageToken;
     }
+    if (message.superseded !== 0) {
+      obj.superseded = Math.round(message.superseded);
+    }
     return obj;
   },
 
@@ -4097,6 +4132,7 @@ export const JobServiceRedriveResponse: MessageFns<JobServiceRedriveResponse> = 
     const message = createBaseJobServiceRedriveResponse();
     message.count = object.count ?? 0;
     message.nextPageToken = object.nextPageToken ?? "";
+    message.superseded = object.superseded ?? 0;
     return message;
   },
 };

@@ -85,6 +85,11 @@ export interface WorkOpen {
   takesFullSeries: boolean;
   /** The worker can send `cells`. Without this it gets no job that has a journal. */
   takesCells: boolean;
+  /**
+   * With `takes_cells`: the worker reports the errors of steps, and can read `thrown`. Without this it gets no job that
+   * has a recorded error, and the node neither orders its answers nor lets a wait stand while steps run.
+   */
+  takesStepErrors: boolean;
 }
 
 /** The tokens of consecutive jobs of one series. */
@@ -138,11 +143,18 @@ export interface JobOutcome {
      */
     { $case: "released"; value: Duration }
     | //
-    /** A request has got the answer `park`. Send this however the handler has ended. */
+    /** A request has got the answer `park`, and no error of a step or of children has ended the handler. */
     { $case: "parked"; value: ParkedJob }
     | undefined;
   /** With `failed` or `rejected`: the handler's error. The node cuts it to size, and drops it below cluster version 15. */
-  failure?: JobFailure | undefined;
+  failure?:
+    | JobFailure
+    | undefined;
+  /**
+   * The names of the steps and sets of children whose errors have ended the attempt: the handler has thrown them, or
+   * has made them the cause of what it has thrown. The node forgets those errors, so the next attempt is a real retry.
+   */
+  rethrown: string[];
 }
 
 /** A frame from the node. Process its fields in this order. */
@@ -165,7 +177,7 @@ export interface JobServiceWorkResponse {
   partitions: number[];
   /** A short form of `confirmed`. It only names jobs that the worker has reported in `done`. */
   confirmedSeries: TokenSeries[];
-  /** The answers to `cells`, in any order. */
+  /** The answers to `cells`. The calls of a handler must end in the order of their answers. */
   cells: CellAnswer[];
   /** Set in the first frame for a worker that `takes_cells`. An older node does not set it, and would never answer. */
   servesCells: boolean;
@@ -211,6 +223,8 @@ export interface LeasedJob {
   first: number;
   /** The tenant that it was added with, if any. Such a job is never in a series. */
   tenant: string;
+  /** A text that no other job has, and that is the same in every attempt. In a series, replace its `*` as in `token`. */
+  idempotencyKey: string;
 }
 
 /** Tells the worker to stop a handler. */
@@ -232,7 +246,7 @@ export interface CellRequest {
   /** Required. */
   kind:
     | //
-    /** Asks whether the step has a result. The answer is `value`, or `empty` if its function must run. */
+    /** Asks whether the step has ended. The answer is `value`, `thrown`, or `empty` if its function must run. */
     { $case: "step"; value: boolean }
     | //
     /** The function has returned this JSON of at most 1 MiB, or nothing. The answer is the `value` that is stored. */
@@ -250,6 +264,36 @@ export interface CellRequest {
     /** Adds children once, and waits until all have ended. The answer is `children`. */
     { $case: "children"; value: NewChildren }
     | undefined;
+  /**
+   * With `step`, in place of a `result`: the function has thrown. The answer is `empty` once it is this call's turn, and
+   * the handler then gets the error. Nothing is stored until the error comes in `caught`.
+   */
+  failed: boolean;
+  /**
+   * In the first request of a call: the errors that the handler has got since it began its previous call. It has gone
+   * on past them, so the node stores them before it answers.
+   */
+  caught: CaughtError[];
+  /** The calls of the steps inside whose functions this call is made, outermost first. */
+  within: number[];
+  /**
+   * The name of the last call that has ended while this one was open, if any. Only calls with the same `within` count.
+   * A node that has taken over the attempt learns the order of the calls from this.
+   */
+  previous: string;
+}
+
+/** An error of a step or of a set of children that the handler has gone on past. It needs cluster version 17. */
+export interface CaughtError {
+  /** The cell's name. */
+  name: string;
+  /**
+   * For a step, a JSON object of at most 64 KiB with the texts `type` and `message`, and whatever else the library
+   * needs to make the error again. Empty for children.
+   */
+  error: Buffer;
+  /** As `CellRequest.previous`, at the time when the call ended. */
+  previous: string;
 }
 
 /** A wait for a signal. */
@@ -272,7 +316,11 @@ export interface NewChildren {
     | Duration
     | undefined;
   /** As in Configure. */
-  partitions?: number | undefined;
+  partitions?:
+    | number
+    | undefined;
+  /** As in Add. */
+  remember: Duration | undefined;
 }
 
 /** The answer to a CellRequest. */
@@ -298,9 +346,17 @@ export interface CellAnswer {
     | //
     /** The call has failed, and the handler gets this error. */
     { $case: "error"; value: Error }
+    | //
+    /** The step has thrown in an earlier run, and the handler gets that error again. This is its `CaughtError.error`. */
+    { $case: "thrown"; value: Buffer }
     | undefined;
   /** With `error`: another attempt would fail too, so reject the job unless the handler catches the error. */
   permanent: boolean;
+  /**
+   * With `error`: the handler would not get this error in every run, so it must not go on past it. Its later calls get
+   * the same error, and the attempt ends with it even if the handler catches it.
+   */
+  endsAttempt: boolean;
 }
 
 /** A part of the outcomes of one call's children, in the order of the request. */
@@ -331,6 +387,10 @@ export interface ChildOutcome {
 export interface ParkedJob {
   /** The names of the cells that have got the answer `park`. */
   cells: string[];
+  /** As in CellRequest, for the errors that no request has carried. */
+  caught: CaughtError[];
+  /** A step has ended after the first answer `park`, so its branch could not go on. The job runs again at once. */
+  runsAgain: boolean;
 }
 
 function createBaseJobServiceWorkRequest(): JobServiceWorkRequest {
@@ -534,6 +594,7 @@ function createBaseWorkOpen(): WorkOpen {
     takesSeries: false,
     takesFullSeries: false,
     takesCells: false,
+    takesStepErrors: false,
   };
 }
 
@@ -584,6 +645,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     }
     if (message.takesCells !== false) {
       writer.uint32(112).bool(message.takesCells);
+    }
+    if (message.takesStepErrors !== false) {
+      writer.uint32(120).bool(message.takesStepErrors);
     }
     return writer;
   },
@@ -723,6 +787,14 @@ export const WorkOpen: MessageFns<WorkOpen> = {
             message.takesCells = reader.bool();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.takesStepErrors = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -768,6 +840,11 @@ export const WorkOpen: MessageFns<WorkOpen> = {
         ? globalThis.Boolean(object.takesCells)
         : isSet(object.takes_cells)
         ? globalThis.Boolean(object.takes_cells)
+        : false,
+      takesStepErrors: isSet(object.takesStepErrors)
+        ? globalThis.Boolean(object.takesStepErrors)
+        : isSet(object.takes_step_errors)
+        ? globalThis.Boolean(object.takes_step_errors)
         : false,
     };
   },
@@ -816,6 +893,9 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     if (message.takesCells !== false) {
       obj.takesCells = message.takesCells;
     }
+    if (message.takesStepErrors !== false) {
+      obj.takesStepErrors = message.takesStepErrors;
+    }
     return obj;
   },
 
@@ -840,6 +920,7 @@ export const WorkOpen: MessageFns<WorkOpen> = {
     message.takesSeries = object.takesSeries ?? false;
     message.takesFullSeries = object.takesFullSeries ?? false;
     message.takesCells = object.takesCells ?? false;
+    message.takesStepErrors = object.takesStepErrors ?? false;
     return message;
   },
 };
@@ -1118,7 +1199,7 @@ export const JobProgress: MessageFns<JobProgress> = {
 };
 
 function createBaseJobOutcome(): JobOutcome {
-  return { token: "", outcome: undefined, failure: undefined };
+  return { token: "", outcome: undefined, failure: undefined, rethrown: [] };
 }
 
 export const JobOutcome: MessageFns<JobOutcome> = {
@@ -1148,6 +1229,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
     }
     if (message.failure !== undefined) {
       JobFailure.encode(message.failure, writer.uint32(58).fork()).join();
+    }
+    for (const v of message.rethrown) {
+      writer.uint32(74).string(v!);
     }
     return writer;
   },
@@ -1229,6 +1313,14 @@ export const JobOutcome: MessageFns<JobOutcome> = {
             message.failure = JobFailure.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.rethrown.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1260,6 +1352,7 @@ export const JobOutcome: MessageFns<JobOutcome> = {
         ? { $case: "parked", value: ParkedJob.fromJSON(object.parked) }
         : undefined,
       failure: isSet(object.failure) ? JobFailure.fromJSON(object.failure) : undefined,
+      rethrown: globalThis.Array.isArray(object?.rethrown) ? object.rethrown.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -1283,6 +1376,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
     }
     if (message.failure !== undefined) {
       obj.failure = JobFailure.toJSON(message.failure);
+    }
+    if (message.rethrown?.length) {
+      obj.rethrown = message.rethrown;
     }
     return obj;
   },
@@ -1334,6 +1430,7 @@ export const JobOutcome: MessageFns<JobOutcome> = {
     message.failure = (object.failure !== undefined && object.failure !== null)
       ? JobFailure.fromPartial(object.failure)
       : undefined;
+    message.rethrown = object.rethrown?.map((e) => e) || [];
     return message;
   },
 };
@@ -1606,6 +1703,7 @@ function createBaseLeasedJob(): LeasedJob {
     series: undefined,
     first: 0,
     tenant: "",
+    idempotencyKey: "",
   };
 }
 
@@ -1646,6 +1744,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.tenant !== "") {
       writer.uint32(98).string(message.tenant);
+    }
+    if (message.idempotencyKey !== "") {
+      writer.uint32(106).string(message.idempotencyKey);
     }
     return writer;
   },
@@ -1759,6 +1860,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.tenant = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1789,6 +1898,11 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       series: isSet(object.series) ? PackedFields.fromJSON(object.series) : undefined,
       first: isSet(object.first) ? globalThis.Number(object.first) : 0,
       tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      idempotencyKey: isSet(object.idempotencyKey)
+        ? globalThis.String(object.idempotencyKey)
+        : isSet(object.idempotency_key)
+        ? globalThis.String(object.idempotency_key)
+        : "",
     };
   },
 
@@ -1830,6 +1944,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     if (message.tenant !== "") {
       obj.tenant = message.tenant;
     }
+    if (message.idempotencyKey !== "") {
+      obj.idempotencyKey = message.idempotencyKey;
+    }
     return obj;
   },
 
@@ -1854,6 +1971,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       : undefined;
     message.first = object.first ?? 0;
     message.tenant = object.tenant ?? "";
+    message.idempotencyKey = object.idempotencyKey ?? "";
     return message;
   },
 };
@@ -1944,7 +2062,7 @@ export const JobCancellation: MessageFns<JobCancellation> = {
 };
 
 function createBaseCellRequest(): CellRequest {
-  return { token: "", call: 0, name: "", kind: undefined };
+  return { token: "", call: 0, name: "", kind: undefined, failed: false, caught: [], within: [], previous: "" };
 }
 
 export const CellRequest: MessageFns<CellRequest> = {
@@ -1974,6 +2092,22 @@ export const CellRequest: MessageFns<CellRequest> = {
       case "children":
         NewChildren.encode(message.kind.value, writer.uint32(66).fork()).join();
         break;
+    }
+    if (message.failed !== false) {
+      writer.uint32(72).bool(message.failed);
+    }
+    for (const v of message.caught) {
+      CaughtError.encode(v!, writer.uint32(82).fork()).join();
+    }
+    if (message.within.length !== 0) {
+      writer.uint32(90).fork();
+      for (const v of message.within) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.previous !== "") {
+      writer.uint32(98).string(message.previous);
     }
     return writer;
   },
@@ -2055,6 +2189,48 @@ export const CellRequest: MessageFns<CellRequest> = {
             message.kind = { $case: "children", value: NewChildren.decode(reader, reader.uint32()) };
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.failed = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.caught.push(CaughtError.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag === 88) {
+              message.within.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 90) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.within.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.previous = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2083,6 +2259,10 @@ export const CellRequest: MessageFns<CellRequest> = {
         : isSet(object.children)
         ? { $case: "children", value: NewChildren.fromJSON(object.children) }
         : undefined,
+      failed: isSet(object.failed) ? globalThis.Boolean(object.failed) : false,
+      caught: globalThis.Array.isArray(object?.caught) ? object.caught.map((e: any) => CaughtError.fromJSON(e)) : [],
+      within: globalThis.Array.isArray(object?.within) ? object.within.map((e: any) => globalThis.Number(e)) : [],
+      previous: isSet(object.previous) ? globalThis.String(object.previous) : "",
     };
   },
 
@@ -2107,6 +2287,18 @@ export const CellRequest: MessageFns<CellRequest> = {
       obj.signal = SignalWait.toJSON(message.kind.value);
     } else if (message.kind?.$case === "children") {
       obj.children = NewChildren.toJSON(message.kind.value);
+    }
+    if (message.failed !== false) {
+      obj.failed = message.failed;
+    }
+    if (message.caught?.length) {
+      obj.caught = message.caught.map((e) => CaughtError.toJSON(e));
+    }
+    if (message.within?.length) {
+      obj.within = message.within.map((e) => Math.round(e));
+    }
+    if (message.previous !== "") {
+      obj.previous = message.previous;
     }
     return obj;
   },
@@ -2151,6 +2343,111 @@ export const CellRequest: MessageFns<CellRequest> = {
         break;
       }
     }
+    message.failed = object.failed ?? false;
+    message.caught = object.caught?.map((e) => CaughtError.fromPartial(e)) || [];
+    message.within = object.within?.map((e) => e) || [];
+    message.previous = object.previous ?? "";
+    return message;
+  },
+};
+
+function createBaseCaughtError(): CaughtError {
+  return { name: "", error: Buffer.alloc(0), previous: "" };
+}
+
+export const CaughtError: MessageFns<CaughtError> = {
+  encode(message: CaughtError, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.error.length !== 0) {
+      writer.uint32(18).bytes(message.error);
+    }
+    if (message.previous !== "") {
+      writer.uint32(26).string(message.previous);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CaughtError {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCaughtError();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.error = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.previous = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): CaughtError {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      error: isSet(object.error) ? Buffer.from(bytesFromBase64(object.error)) : Buffer.alloc(0),
+      previous: isSet(object.previous) ? globalThis.String(object.previous) : "",
+    };
+  },
+
+  toJSON(message: CaughtError): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.error.length !== 0) {
+      obj.error = base64FromBytes(message.error);
+    }
+    if (message.previous !== "") {
+      obj.previous = message.previous;
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<CaughtError>): CaughtError {
+    return CaughtError.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CaughtError>): CaughtError {
+    const message = createBaseCaughtError();
+    message.name = object.name ?? "";
+    message.error = object.error ?? Buffer.alloc(0);
+    message.previous = object.previous ?? "";
     return message;
   },
 };
@@ -2225,7 +2522,7 @@ export const SignalWait: MessageFns<SignalWait> = {
 };
 
 function createBaseNewChildren(): NewChildren {
-  return { queue: "", jobs: [], timeout: undefined, partitions: undefined };
+  return { queue: "", jobs: [], timeout: undefined, partitions: undefined, remember: undefined };
 }
 
 export const NewChildren: MessageFns<NewChildren> = {
@@ -2241,6 +2538,9 @@ export const NewChildren: MessageFns<NewChildren> = {
     }
     if (message.partitions !== undefined) {
       writer.uint32(32).uint32(message.partitions);
+    }
+    if (message.remember !== undefined) {
+      Duration.encode(message.remember, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -2290,6 +2590,14 @@ export const NewChildren: MessageFns<NewChildren> = {
             message.partitions = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.remember = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2308,6 +2616,7 @@ export const NewChildren: MessageFns<NewChildren> = {
       jobs: globalThis.Array.isArray(object?.jobs) ? object.jobs.map((e: any) => NewJob.fromJSON(e)) : [],
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
       partitions: isSet(object.partitions) ? globalThis.Number(object.partitions) : undefined,
+      remember: isSet(object.remember) ? Duration.fromJSON(object.remember) : undefined,
     };
   },
 
@@ -2325,6 +2634,9 @@ export const NewChildren: MessageFns<NewChildren> = {
     if (message.partitions !== undefined) {
       obj.partitions = Math.round(message.partitions);
     }
+    if (message.remember !== undefined) {
+      obj.remember = Duration.toJSON(message.remember);
+    }
     return obj;
   },
 
@@ -2339,12 +2651,15 @@ export const NewChildren: MessageFns<NewChildren> = {
       ? Duration.fromPartial(object.timeout)
       : undefined;
     message.partitions = object.partitions ?? undefined;
+    message.remember = (object.remember !== undefined && object.remember !== null)
+      ? Duration.fromPartial(object.remember)
+      : undefined;
     return message;
   },
 };
 
 function createBaseCellAnswer(): CellAnswer {
-  return { token: "", call: 0, answer: undefined, permanent: false };
+  return { token: "", call: 0, answer: undefined, permanent: false, endsAttempt: false };
 }
 
 export const CellAnswer: MessageFns<CellAnswer> = {
@@ -2371,9 +2686,15 @@ export const CellAnswer: MessageFns<CellAnswer> = {
       case "error":
         Error.encode(message.answer.value, writer.uint32(58).fork()).join();
         break;
+      case "thrown":
+        writer.uint32(74).bytes(message.answer.value);
+        break;
     }
     if (message.permanent !== false) {
       writer.uint32(64).bool(message.permanent);
+    }
+    if (message.endsAttempt !== false) {
+      writer.uint32(80).bool(message.endsAttempt);
     }
     return writer;
   },
@@ -2447,12 +2768,28 @@ export const CellAnswer: MessageFns<CellAnswer> = {
             message.answer = { $case: "error", value: Error.decode(reader, reader.uint32()) };
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.answer = { $case: "thrown", value: Buffer.from(reader.bytes()) };
+            continue;
+          }
           case 8: {
             if (tag !== 64) {
               break;
             }
 
             message.permanent = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.endsAttempt = reader.bool();
             continue;
           }
         }
@@ -2481,8 +2818,15 @@ export const CellAnswer: MessageFns<CellAnswer> = {
         ? { $case: "children", value: ChildOutcomes.fromJSON(object.children) }
         : isSet(object.error)
         ? { $case: "error", value: Error.fromJSON(object.error) }
+        : isSet(object.thrown)
+        ? { $case: "thrown", value: Buffer.from(bytesFromBase64(object.thrown)) }
         : undefined,
       permanent: isSet(object.permanent) ? globalThis.Boolean(object.permanent) : false,
+      endsAttempt: isSet(object.endsAttempt)
+        ? globalThis.Boolean(object.endsAttempt)
+        : isSet(object.ends_attempt)
+        ? globalThis.Boolean(object.ends_attempt)
+        : false,
     };
   },
 
@@ -2504,9 +2848,14 @@ export const CellAnswer: MessageFns<CellAnswer> = {
       obj.children = ChildOutcomes.toJSON(message.answer.value);
     } else if (message.answer?.$case === "error") {
       obj.error = Error.toJSON(message.answer.value);
+    } else if (message.answer?.$case === "thrown") {
+      obj.thrown = base64FromBytes(message.answer.value);
     }
     if (message.permanent !== false) {
       obj.permanent = message.permanent;
+    }
+    if (message.endsAttempt !== false) {
+      obj.endsAttempt = message.endsAttempt;
     }
     return obj;
   },
@@ -2549,8 +2898,15 @@ export const CellAnswer: MessageFns<CellAnswer> = {
         }
         break;
       }
+      case "thrown": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "thrown", value: object.answer.value };
+        }
+        break;
+      }
     }
     message.permanent = object.permanent ?? false;
+    message.endsAttempt = object.endsAttempt ?? false;
     return message;
   },
 };
@@ -2792,13 +3148,19 @@ export const ChildOutcome: MessageFns<ChildOutcome> = {
 };
 
 function createBaseParkedJob(): ParkedJob {
-  return { cells: [] };
+  return { cells: [], caught: [], runsAgain: false };
 }
 
 export const ParkedJob: MessageFns<ParkedJob> = {
   encode(message: ParkedJob, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.cells) {
       writer.uint32(10).string(v!);
+    }
+    for (const v of message.caught) {
+      CaughtError.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.runsAgain !== false) {
+      writer.uint32(24).bool(message.runsAgain);
     }
     return writer;
   },
@@ -2824,6 +3186,22 @@ export const ParkedJob: MessageFns<ParkedJob> = {
             message.cells.push(reader.string());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.caught.push(CaughtError.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.runsAgain = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2837,13 +3215,27 @@ export const ParkedJob: MessageFns<ParkedJob> = {
   },
 
   fromJSON(object: any): ParkedJob {
-    return { cells: globalThis.Array.isArray(object?.cells) ? object.cells.map((e: any) => globalThis.String(e)) : [] };
+    return {
+      cells: globalThis.Array.isArray(object?.cells) ? object.cells.map((e: any) => globalThis.String(e)) : [],
+      caught: globalThis.Array.isArray(object?.caught) ? object.caught.map((e: any) => CaughtError.fromJSON(e)) : [],
+      runsAgain: isSet(object.runsAgain)
+        ? globalThis.Boolean(object.runsAgain)
+        : isSet(object.runs_again)
+        ? globalThis.Boolean(object.runs_again)
+        : false,
+    };
   },
 
   toJSON(message: ParkedJob): unknown {
     const obj: any = {};
     if (message.cells?.length) {
       obj.cells = message.cells;
+    }
+    if (message.caught?.length) {
+      obj.caught = message.caught.map((e) => CaughtError.toJSON(e));
+    }
+    if (message.runsAgain !== false) {
+      obj.runsAgain = message.runsAgain;
     }
     return obj;
   },
@@ -2854,6 +3246,8 @@ export const ParkedJob: MessageFns<ParkedJob> = {
   fromPartial(object: DeepPartial<ParkedJob>): ParkedJob {
     const message = createBaseParkedJob();
     message.cells = object.cells?.map((e) => e) || [];
+    message.caught = object.caught?.map((e) => CaughtError.fromPartial(e)) || [];
+    message.runsAgain = object.runsAgain ?? false;
     return message;
   },
 };

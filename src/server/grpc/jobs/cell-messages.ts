@@ -38,7 +38,7 @@ export function cellRequestOf({ token, call, name, kind }: wire.CellRequest): Ce
 
 export function cellMessageOf({ token, call, answer: given }: CellAnswer): wire.CellAnswer {
   const permanent = given.kind === 'error' && given.isPermanent
-  return { token, call, permanent, answer: answerOf(given) }
+  return { token, call, permanent, endsAttempt: false, answer: answerOf(given) }
 }
 
 function answerOf(given: Answer): wire.CellAnswer['answer'] {
