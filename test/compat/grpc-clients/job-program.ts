@@ -1,12 +1,13 @@
 // A program that adds jobs and runs workers with one of the clients. It reads orders `{do, queue, ...}` and prints
 // events `{event, ...}`, as lines of JSON. Times are in milliseconds, and an option that is left out is not passed on.
 //
-//   JOB      data, id, tenant, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult
+//   JOB      data, id, tenant, order, delayMs, every {name, rule}, skipIfWaiting, timeoutMs, keepResult,
+//            unique ('unfinished'), replace (true)
 //   SETTINGS leaseMs, maxDeliveries, backoffMs [min, max], rate {count, perMs}, keepFinished, timeoutMs.
 //            A rate of null and a timeoutMs of 0 are passed on as "no limit", and a keepFinished of 0 is passed on too
 //   STORED   SETTINGS, paused, retentionMs (0: none), groups (a list)
 //   LIMITS   concurrency (0: none), rate {count, perMs} or null, weight, paused
-//   FILTER   tenant, idPrefix, errorContains. A tenant of '' is passed on
+//   FILTER   tenant, idPrefix, errorContains, parked. A tenant of '' and a parked of false are passed on
 //   COUNTS   delayed, waiting, running, done, dead, schedules
 //   STATUS   id, tenant, state, data, deliveries, progress, result, error, worker, and addedAt, dueAt, startedAt,
 //            endedAt as Unix times, waitsFor, parent {queue, id}, and cells [{name, kind, state, value,
@@ -23,7 +24,7 @@
 // removed), `dropped` (the result) or `timeout`. A node's error has its `reason`.
 //
 //   addMany         jobs: [JOB]           [{entryId, duplicate}]
-//   run             data, waitMs          the result
+//   run             data, id, waitMs      the result
 //   wait            id, waitMs            the result, or null
 //   get             id                    STATUS, or null
 //   list            state, FILTER         [STATUS], of all pages
@@ -35,8 +36,8 @@
 //   retry, remove                         has returned. A library that takes only texts gets the job's id or entry
 //   run, wait, get, tenant                the same, for a job of that tenant. With `added`, the job has its own tenant
 //   retry, remove
-//   signal          id or added, tenant,  `accepted`, `duplicate` or `late`
-//                   name, value
+//   signal          id or added, tenant,  `accepted`, `duplicate` or `late`. With `missing`, the value is what a map of the
+//                   name, value, missing  language gives for a key that it lacks. With neither, the call has no value
 //   schedules                             [{name, rule, data, dueAt}]; the rule is a text or a number
 //   removeSchedule  name                  true or false
 //   configure       STORED                anything
@@ -56,8 +57,8 @@
 //   deleteGroup     group                 true or false
 //   close           timeoutMs             anything, once the last worker of `queue` has closed
 //
-// The handler tells `started {queue, id, tenant, entryId, delivery, data, traceparent}`, with the job's own queue. Then it
-// follows these fields of the job's data, in this order:
+// The handler tells `started {queue, id, tenant, entryId, delivery, data, traceparent, idempotencyKey}`, with the job's
+// own queue. Then it follows these fields of the job's data, in this order:
 //
 //   progress      reports it
 //   blockMs       keeps its thread or event loop busy
@@ -71,13 +72,38 @@
 // that JSON cannot hold, or else `result`. With a `plan` and no `result` it returns the list of the items' values.
 //
 //   step: NAME      value, resultBytes,   The step's function tells `ran {queue, entryId, name}`, and sleeps. Then it
-//                   fail, sleepMs         throws `fail`, or returns the value or so many letters x. No value gives null
+//                   fail, sleepMs, body   throws `fail`, or returns the value or so many letters x, or does the item `body`
+//                                         inside the step and returns its value. No value gives null
 //   sleep: NAME     ms                    null
 //   waitFor: NAME   timeoutMs             the signal's value, or null after the timeout
 //   children: NAME  queue, partitions,    the list of the results, with null for none. `timeoutMs` is that of the whole
 //                   jobs: [JOB],          wait. The job's `traceparent` is the active one during the call
-//                   timeoutMs
-//   all: [items]                          the list of their values. They run concurrently
+//                   timeoutMs, laterJobs, From the job's second delivery on, `laterJobs` takes the place of `jobs`.
+//                   rememberIdsMs         `partitions` and `rememberIdsMs` go to the handle of the children's queue
+//   all: [items]                          the list of their values. They run concurrently, and an error of one is
+//                                         thrown in the language's usual way (Promise.all, gather, errors.Join, allOf)
+//   seq: [items]                          the list of their values. They run one after another
+//   race: [items]   winners: [items]      They run concurrently. Once the first has ended (Promise.race, a channel,
+//                                         FIRST_COMPLETED, anyOf), its error is thrown, or else the item of `winners`
+//                                         with its index is done. It gives [index, value, that item's value]. The
+//                                         losers are neither cancelled nor waited for, and their errors are ignored
+//   try: item       catch: {CLASS: item}, the item's value. If its error or one of that error's causes has a CLASS of
+//                   rethrow               `catch` (instanceof, except, errors.As), that item is done, and it gives
+//                                         [CLASS, detail, that item's value]. With `rethrow` it then throws the `same`
+//                                         error, or a `wrapped` one: a plain error 'wrapped' with that cause
+//   detach: item                          null at once. Nobody awaits the item. Only in TypeScript and with asyncio
+//   ask: NAME                             The test decides what happens. It tells `asked {queue, id, entryId, delivery,
+//                                         name, ticket}` with a new number as the ticket, and waits for the order
+//                                         `reply {ticket, value, throws, code, wrapped}`, which has no tag and no answer.
+//                                         It gives the value, or throws the CLASS `throws` with the message NAME. With
+//                                         `wrapped`, that is the cause of a plain error 'wrapped'. It ignores the job's signal
+//
+//   CLASS    Declined        a class of the program with the number `code`. Its detail is 'MESSAGE CODE'
+//            Outage          another class of the program, and in Go a sentinel that is wrapped with %w. Its detail is ''
+//            Error           the language's plain error, which no `catch` names
+//            ChildrenFailed  the library's, which is only caught. Its detail is the children's states, joined by commas
+//
+// A loop is written out as a `seq`, or as a `try` in a `catch`, with the index in each name.
 //
 // An item with `catches` catches every error, also the one that parks the job. It then gives `{caught}` with the error's
 // message, and for failed children also `outcomes: [{state, result, error, id}]`. For a job with a `plan`, the worker's
@@ -98,6 +124,7 @@ export class JobProgram {
   readonly ended: Promise<number | string>
   readonly #child
   readonly #calls = new Map()
+  readonly #listeners = new Set<(event) => void>()
   #errors = ''
   #tag = 0
 
@@ -112,6 +139,7 @@ export class JobProgram {
       const event = { ...JSON.parse(line), at: performance.now() }
       this.events.push(event)
       this.#calls.get(event.tag)?.(event)
+      for (const listener of this.#listeners) listener(event)
     })
     this.ended = once(this.#child, 'close').then(([code, signal]) => {
       for (const answer of this.#calls.values()) answer({ text: `it ended: ${this.#errors}` })
@@ -165,6 +193,17 @@ export class JobProgram {
 
   work(queue: string, options = {}): void {
     this.#say({ do: 'work', queue, concurrency: 1, ...options })
+  }
+
+  /** Ends an item `ask`. */
+  reply(ticket: number, outcome: object): void {
+    this.#say({ do: 'reply', ticket, ...outcome })
+  }
+
+  /** Calls `listener` with each later event. @returns the function that ends this */
+  listen(listener: (event) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
   }
 
   told(event: string, queue?: string) {

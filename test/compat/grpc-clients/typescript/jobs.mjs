@@ -2,7 +2,7 @@
 
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, RetryLater, UnrecoverableError } from 'slotcast-client'
+import { ChildrenFailed, connect, RetryLater, UnrecoverableError } from 'slotcast-client'
 import { access, tell } from './access.mjs'
 
 let active
@@ -15,6 +15,7 @@ const client = await connect(process.argv[2], { ...access, propagator })
 const workers = []
 const postponed = new Set()
 const lastAdded = new Map()
+const replies = []
 
 const open = (name, partitions, rememberIdsMs) => client.queue(name, { partitions, rememberIdsMs })
 
@@ -28,31 +29,86 @@ function add({ tag, queue, partitions, rememberIdsMs, data, traceparent, ...opti
     )
 }
 
+class Declined extends Error {
+  constructor(message, code) {
+    super(message)
+    this.code = code
+  }
+}
+class Outage extends Error {}
+
+const CLASSES = { Declined, Outage, Error, ChildrenFailed }
+const DETAILS = {
+  Declined: ({ message, code }) => `${message} ${code}`,
+  Outage: () => '',
+  ChildrenFailed: ({ outcomes }) => outcomes.map(({ state }) => state).join(),
+}
+const wrap = cause => new Error('wrapped', { cause })
+
 const ITEMS = {
-  step: (job, { step: name, value, resultBytes, fail, sleepMs }) =>
+  step: (job, { step: name, value, resultBytes, fail, sleepMs, body }) =>
     job.step(name, async () => {
       tell('ran', { queue: job.queue, entryId: job.entryId, name })
       if (sleepMs) await sleep(sleepMs)
       if (fail) throw new Error(fail)
+      if (body) return await follow(job, body)
       return resultBytes ? 'x'.repeat(resultBytes) : value
     }),
   sleep: (job, { sleep: name, ms }) => job.sleep(name, ms),
   waitFor: (job, { waitFor: name, timeoutMs }) => job.waitFor(name, { timeoutMs }),
-  children(job, { children: name, queue, partitions, jobs, timeoutMs }) {
+  children(job, { children: name, queue, partitions, rememberIdsMs, timeoutMs, ...lists }) {
+    const jobs = (job.delivery > 1 && lists.laterJobs) || lists.jobs
     const own = jobs.map(({ data: _, ...options }) => options)
     const items = jobs.map(({ data }) => data)
     active = job.context
-    return job.children(name, open(queue, partitions), items, {
+    return job.children(name, open(queue, partitions, rememberIdsMs), items, {
       waitMs: timeoutMs,
       each: (_, index) => own[index],
     })
   },
   all: (job, { all }) => Promise.all(all.map(item => follow(job, item))),
+  async seq(job, { seq }) {
+    const values = []
+    for (const item of seq) values.push(await follow(job, item))
+    return values
+  },
+  async race(job, { race, winners }) {
+    const [index, value] = await Promise.race(
+      race.map(async (item, index) => [index, await follow(job, item)]),
+    )
+    return [index, value, await follow(job, winners[index])]
+  },
+  async try(job, { try: item, catch: handlers, rethrow }) {
+    try {
+      return await follow(job, item)
+    } catch (error) {
+      for (let cause = error; cause; cause = cause.cause) {
+        const name = Object.keys(handlers).find(name => cause instanceof CLASSES[name])
+        if (name === undefined) continue
+        const value = await follow(job, handlers[name])
+        if (!rethrow) return [name, DETAILS[name](cause), value]
+        throw rethrow === 'wrapped' ? wrap(error) : error
+      }
+      throw error
+    }
+  },
+  // An async function around the call would count as looking at its promise.
+  detach: (job, { detach }) => void begin(job, detach),
+  async ask({ queue, id, entryId, delivery }, { ask: name }) {
+    const { promise, resolve } = Promise.withResolvers()
+    tell('asked', { queue, id, entryId, delivery, name, ticket: replies.push(resolve) - 1 })
+    const { value, throws, code, wrapped } = await promise
+    if (!throws) return value
+    const error = new CLASSES[throws](name, code)
+    throw wrapped ? wrap(error) : error
+  },
 }
+
+const begin = (job, item) => ITEMS[Object.keys(ITEMS).find(kind => kind in item)](job, item)
 
 async function follow(job, item) {
   try {
-    return (await ITEMS[Object.keys(ITEMS).find(kind => kind in item)](job, item)) ?? null
+    return (await begin(job, item)) ?? null
   } catch (error) {
     if (!item.catches) throw error
     return { caught: error.message, outcomes: error.outcomes }
@@ -64,8 +120,18 @@ function onFailure(error, { queue, entryId, data }) {
 }
 
 async function handle(job) {
-  const { queue, id, tenant, entryId, delivery, data, context, signal } = job
-  tell('started', { queue, id, tenant, entryId, delivery, data, traceparent: context })
+  const {
+    queue,
+    id,
+    tenant,
+    entryId,
+    delivery,
+    data,
+    context: traceparent,
+    idempotencyKey,
+    signal,
+  } = job
+  tell('started', { queue, id, tenant, entryId, delivery, data, traceparent, idempotencyKey })
   if (data?.progress) await job.progress(data.progress)
   if (data?.blockMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data.blockMs)
   const values = data?.plan && []
@@ -116,8 +182,13 @@ const CALLS = {
   removeAll: (queue, { state, ...filter }) => queue.removeAll(state, filter),
   retry: onJob('retry'),
   remove: onJob('remove'),
-  signal: async (queue, { name, value, tenant, ...which }) =>
-    queue.signal(await chosen(queue, which), name, value, { tenant }),
+  signal: async (queue, { name, value, missing, tenant, ...which }) => {
+    const job = await chosen(queue, which)
+    if (missing || value !== undefined) return queue.signal(job, name, value, { tenant })
+    return tenant === undefined
+      ? queue.signal(job, name)
+      : queue.signal(job, name, true, { tenant })
+  },
   schedules: queue => queue.schedules(),
   removeSchedule: (queue, { name }) => queue.removeSchedule(name),
   configure: (queue, settings) => queue.configure(settings),
@@ -164,6 +235,7 @@ createInterface(process.stdin).on('line', line => {
   const { do: verb, ...rest } = JSON.parse(line)
   if (verb === 'add') add(rest)
   else if (verb === 'work') work(rest)
+  else if (verb === 'reply') replies[rest.ticket](rest)
   else void call(verb, rest)
 })
 tell('ready')
