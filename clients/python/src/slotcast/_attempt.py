@@ -54,6 +54,7 @@ class Lease:
         self.values: list[bytes] = []
         """For each job in turn, one for each name."""
         self.first = job.first
+        self.idempotency_key = job.idempotency_key
 
 
 class Attempt:
@@ -89,6 +90,11 @@ class Attempt:
     @property
     def cancellation(self) -> str:
         return f"{self} is cancelled: {explain_loss(self.lost_reason or 'closed')}"
+
+    @property
+    def idempotency_key(self) -> str:
+        key = self.lease.idempotency_key
+        return key.replace("*", str(self.number), 1) if self.lease.pattern else key
 
     @property
     def is_parked(self) -> bool:

@@ -20,6 +20,8 @@ def write_children(message: NewChildren, link: Link, queue: QueueHandle | Name, 
     """A queue that is given by its name belongs to the client of `link`."""
     if hasattr(handle := getattr(queue, "_core", queue), "_locator"):
         link, locator, format = (getattr(handle, name) for name in ("_link", "_locator", "_format"))
+        if remember_ms := getattr(handle, "_remember_ms", None):
+            message.remember.FromMilliseconds(remember_ms)
     elif isinstance(queue, str | bytes):
         locator, format = Locator(link.directory, name_of(queue, _QUEUE), None), Format(None, link.propagator)
     else:

@@ -4,7 +4,7 @@ import math
 from typing import Any
 
 from ._arguments import decode
-from ._errors import ReplyError
+from ._errors import ReplyError, log
 from ._generated.job_service_pb2 import JobServiceRedriveRequest, JobServiceRedriveResponse
 from ._job import DeadLetter, read_dead_letter
 from ._link import Link
@@ -46,20 +46,21 @@ async def read(link: Link, queue: Locator, group: str, count: int, after: str | 
 
 async def redrive(link: Link, queue: Locator, group: str, wanted: float) -> int:
     streams = await _streams(link, queue, group)  # its answers tell the cluster version
-    moved, token = 0, ""
+    moved, superseded, token = 0, 0, ""
     if (link.cluster.version or 0) >= _PAGES_VERSION:
         while moved < wanted and any(settings for _, settings in streams.values()):
             count = int(min(wanted - moved, _REDRIVE_MOVES))
             if None in streams:  # a command's mark carries it through a failover, where JobService ends in doubt
                 words = ("XGROUP", "REDRIVE", queue.key, group, "COUNT", count, "CURSOR", token or "0")
-                token, some = await link.ask(*words)
+                token, some, *left = await link.ask(*words)
             else:
                 request = JobServiceRedriveRequest(queue=decode(queue.key), group=group, count=count, page_token=token)
                 page = await queue.ask("Redrive", request, JobServiceRedriveResponse)
-                token, some = page.next_page_token, page.count
-            moved += some
+                token, some, left = page.next_page_token, page.count, [page.superseded]
+            moved, superseded = moved + some, superseded + sum(left)
             if token in ("", "0"):
                 break
+        warn_of_superseded(queue.key, superseded)
         return moved
     # A job that dies again comes behind those that its stream has now, so the count leaves it out.
     for key, settings in streams.values():
@@ -69,6 +70,11 @@ async def redrive(link: Link, queue: Locator, group: str, wanted: float) -> int:
             some = await link.ask("XGROUP", "REDRIVE", key, group, "COUNT", min(most - moved, _REDRIVE_MOVES))
             moved, searches = moved + some, searches - (not some)
     return moved
+
+
+def warn_of_superseded(queue: bytes, count: int) -> None:
+    if count:
+        log.warning("%d dead jobs of %r were not retried, since newer jobs have their ids", count, decode(queue))
 
 
 async def _streams(link: Link, queue: Locator, group: str) -> dict[int | None, tuple[bytes, dict[str, Any]]]:

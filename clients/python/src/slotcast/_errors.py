@@ -82,6 +82,7 @@ class JobError(SlotcastError):
         - `"timeout"` means that the caller has stopped waiting. The job may still run.
         - `"unknown"` means that the job was never added, was removed, or has been forgotten.
         - `"dropped"` means that the job is done, but its result was too large, was not JSON, or could not be stored.
+          `run` also says so if it has found a job with its `id` that was added without `keep_result`.
         """
 
     def __str__(self) -> str:

@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Protocol, Unpack
 from . import _json, _models
 from ._arguments import Duration, Name, decode, encode
 from ._attempt import Attempt, LostReason
-from ._errors import UnrecoverableError, log, text_of
+from ._errors import ReplyError, UnrecoverableError, log, text_of
 from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
 from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, results_of, signal_of
@@ -18,6 +18,7 @@ from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, resul
 # Nodes look for `traceparent` among the last four fields.
 _LAST_FIELDS = ("traceparent", "tracestate", "baggage")
 _PROGRESS_BYTES_MAX = 1024
+_NO_KEYS = "ERR this node gives jobs no idempotency key: upgrade the nodes before the libraries"
 
 
 class Propagator(Protocol):
@@ -61,8 +62,24 @@ class BaseJob[Data]:
         """
         return self._attempt.lost_reason if self._attempt else None
 
+    @property
+    def idempotency_key(self) -> str:
+        """A text that no other job has. Pass it to a service that must act only once for this job.
+
+        It stays the same through retries, restores and slot moves, and a replay of the job gets a new one.
+        """
+        if key := self._key():
+            return key
+        if self._attempt:
+            raise ReplyError(_NO_KEYS, reason="NOT_UPGRADED")
+        raise RuntimeError("only a job that a worker or slotcast.testing has made has an idempotency key")
+
     def __getstate__(self) -> dict[str, Any]:
-        return {name: value for name, value in vars(self).items() if name != "_attempt"}
+        state = {name: value for name, value in vars(self).items() if name != "_attempt"}
+        return state | {"_idempotency_key": self._key()}
+
+    def _key(self) -> str:
+        return self._attempt.idempotency_key if self._attempt else str(vars(self).get("_idempotency_key", ""))
 
     def _fields(self) -> dict[str, str]:
         return self._attempt.further_fields() if self._attempt else {}
@@ -99,7 +116,7 @@ class Job[Data](BaseJob[Data]):
 
         ```python
         async def fulfil(job: slotcast.aio.Job):
-            receipt = await job.step("charge", lambda: charge(job.data, key=job.id))
+            receipt = await job.step("charge", lambda: charge(job.data, key=job.idempotency_key))
         ```
 
         If an earlier attempt has recorded the step, the call returns that result without running `function`. The

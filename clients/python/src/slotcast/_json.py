@@ -49,6 +49,7 @@ def _plain(value: object) -> object:
         return _models.dump(value)
     if (fields := _models.fields_of(value)) is None:
         raise TypeError(f"it has a value of type {type(value).__name__}")
+    _models.check_all_written(value, fields)
     return fields
 
 

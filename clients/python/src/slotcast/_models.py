@@ -1,7 +1,8 @@
-"""Finds what pydantic's models would lose on their way through JSON."""
+"""Finds what dataclasses and pydantic's models would lose on their way through JSON."""
 
 import contextlib
 import dataclasses
+import functools
 import json
 import math
 from collections import deque
@@ -22,6 +23,8 @@ def dump(model: Any) -> object:
     seen = {id(model)}
     while unseen:
         path, value = unseen.pop()
+        if is_model(value) and getattr(value, "__pydantic_private__", None) and value.model_dump(mode="json") == {}:
+            raise ValueError(f"{path} has only private attributes, which would not be stored")
         is_secret = hasattr(value, "get_secret_value") and value.get_secret_value()
         if is_secret and any(json.dumps(mask) in json.dumps(plain) for mask in ("*" * 10, str(value))):
             raise ValueError(f"{path} is a secret, and only its mask would be stored")
@@ -32,6 +35,17 @@ def dump(model: Any) -> object:
                 seen.add(id(part))
                 unseen.append((f"{path}.{name}", part))
     return plain
+
+
+def check_all_written(value: object, fields: dict[str, Any]) -> None:
+    """Refuses a dataclass whose state lies outside its fields. What `__post_init__` derives from them may be lost."""
+    kind = type(value)
+    if fields and "__dataclass_fields__" in vars(kind):
+        return
+    for name in getattr(value, "__dict__", ()):
+        is_derived = name.startswith("__") or isinstance(getattr(kind, name, None), functools.cached_property)
+        if name not in fields and not is_derived and not (fields and hasattr(kind, "__post_init__")):
+            raise ValueError(f"{kind.__name__}.{name} is no field of a dataclass, so it would not be stored")
 
 
 def check_unchanged(given: object, read: object, path: str = "data", in_model: bool = False) -> None:

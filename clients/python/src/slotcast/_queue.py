@@ -23,6 +23,7 @@ from ._errors import DeadlineError, JobError, ReplyError, SlotcastError, log
 from ._generated import job_service_pb2 as wire
 from ._generated.job_options import RunKeywords
 from ._generated.job_pb2 import JOB_STATE_DEAD, JOB_STATE_DONE, JobSelector
+from ._generated.job_pb2 import Job as JobMessage
 from ._job import DeadLetter, Format, Job
 from ._job_info import STATES, JobInfo, JobState, QueueInfo, TenantInfo, read_job, read_queue, read_result, read_tenant
 from ._job_name import JobName, group_of, require_workers, selector_of, tenant_of
@@ -34,7 +35,7 @@ from ._router import Added
 from ._settings import GROUP, QueueSettings, Tenants, unix_ms, write_limits, write_settings
 from ._slots import HASH_TAG, companion
 from ._tasks import Tasks
-from ._tenants import TENANTS_VERSION, JobFilter, tenant_name, write_filter
+from ._tenants import PARKED_FILTER_VERSION, TENANTS_VERSION, JobFilter, tenant_name, write_filter
 from ._worker import Worker
 
 # Seconds. A wait comes in slices, which show a hung node, and in short ones while other waits have no room.
@@ -262,32 +263,7 @@ class Queue[Data]:
         With `slotcast.aio`, await each call. `timeout` is in seconds, and by default the call waits without a limit. It
         raises `JobError` if the timeout passes, if the job is dead or unknown, or if its result was dropped.
         """
-        limit = math.inf if timeout is None else seconds(timeout, "timeout")
-        require_workers(id, "has results to wait for")
-        selector, _ = await self._select(id, None, tenant)
-        if selector.schedule:
-            raise ValueError("a schedule has no end to wait for")
-        id = selector.id or selector.entry
-        request = wire.JobServiceWaitRequest(queue=self._text, id=id, tenant=selector.tenant or None)
-        end, last = _clock.now() + limit, "no answer came"
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(None if limit == math.inf else limit + PATIENCE):
-                while True:
-                    try:
-                        found = await self._wait_a_while(request, end)
-                    except DeadlineError as error:
-                        if limit == math.inf:
-                            raise
-                        last = str(error)
-                        continue
-                    if not found.HasField("job"):
-                        raise JobError(id, "unknown", "is unknown: it was removed, is forgotten, or was never added")
-                    if found.job.state in (JOB_STATE_DONE, JOB_STATE_DEAD):
-                        return read_result(id, found.job)
-                    last = f"it is {read_job(found.job).state}"
-                    if _clock.now() >= end:
-                        break
-        raise JobError(id, "timeout", f"has not ended within {limit} s: {last}")
+        return read_result(*await self._wait_for_end(id, timeout, tenant))
 
     def list(
         self, state: JobState, *, group: str = GROUP, newest_first: bool = False, **filter: Unpack[JobFilter]
@@ -295,8 +271,8 @@ class Queue[Data]:
         """Iterates over the jobs in one state, and fetches them page by page.
 
         `state` is `"delayed"`, `"waiting"`, `"running"`, `"done"` or `"dead"`. The list of done jobs has only jobs with
-        an `id`. With `newest_first=True`, dead or done jobs begin with the one that ended last. The keywords `tenant`,
-        `id_prefix` and `error_contains` filter the jobs, as `JobFilter` describes.
+        an `id`. With `newest_first=True`, dead or done jobs begin with the one that ended last. The keywords of
+        `JobFilter` filter the jobs.
         """
         pages = self._pages_of(state, group, newest_first, filter)
         return (job async for page in pages for job in page)
@@ -314,7 +290,8 @@ class Queue[Data]:
         ```
 
         With `slotcast.aio`, await the call. A dead job joins the end of the queue, and gets all its attempts again. The
-        arguments name the job as in `get`.
+        arguments name the job as in `get`. If a newer job has taken the `id` of a dead one through `unique` or
+        `replace`, the call raises a `ReplyError` with the reason `JOB_SUPERSEDED`.
         """
         selector, group = await self._select(job, group, tenant)
         request = wire.JobServiceRetryRequest(queue=self._text, job=selector, group=group)
@@ -363,7 +340,8 @@ class Queue[Data]:
     ) -> int:
         """Makes all dead or all delayed jobs ready to run now, and returns their number.
 
-        The keywords `tenant`, `id_prefix` and `error_contains` limit the call to the jobs that fit, as in `list`.
+        The keywords of `JobFilter` limit the call to the jobs that fit. A job stays dead if a newer job has taken its
+        `id` through `unique` or `replace`, and the call then logs a warning.
         """
         request = wire.JobServiceRetryMatchingRequest(filter=write_filter("retry_all", filter))
         return await self._change_all("RetryMatching", request, wire.JobServiceRetryMatchingResponse, state, group)
@@ -371,7 +349,7 @@ class Queue[Data]:
     async def remove_all(self, state: JobState, *, group: str = GROUP, **filter: Unpack[JobFilter]) -> int:
         """Deletes all jobs in one state, and returns their number.
 
-        The keywords `tenant`, `id_prefix` and `error_contains` limit the call to the jobs that fit, as in `list`.
+        The keywords of `JobFilter` limit the call to the jobs that fit. Parked jobs need `parked=True`.
         """
         request = wire.JobServiceRemoveMatchingRequest(filter=write_filter("remove_all", filter))
         return await self._change_all("RemoveMatching", request, wire.JobServiceRemoveMatchingResponse, state, group)
@@ -575,7 +553,13 @@ class Queue[Data]:
 
     async def _run(self, adder: Adder, job: NewJob, number: int, wait: Duration) -> Any:
         await adder.add_one(job, number)
-        return await self.wait(str(job.id), wait, tenant=job.tenant)
+        return await self._result_of(job, wait)
+
+    async def _result_of(self, job: NewJob, wait: Duration) -> Any:
+        id, ended = await self._wait_for_end(str(job.id), wait, job.tenant)
+        if ended.state == JOB_STATE_DONE and ended.discards_result:
+            raise JobError(id, "dropped", "is done, but has no result: it was added earlier without keep_result")
+        return read_result(id, ended)
 
     async def _cancel(self, entry_id: str) -> bool:
         # XDEL needs fewer rights, takes any name, and finds nothing where the call refuses the ID of an earlier queue.
@@ -601,6 +585,34 @@ class Queue[Data]:
         await self._locator.declare()
         return await self._locator.ask(method, request, response, **how)
 
+    async def _wait_for_end(self, id: JobName, timeout: Duration | None, tenant: str | None) -> tuple[str, JobMessage]:
+        limit = math.inf if timeout is None else seconds(timeout, "timeout")
+        require_workers(id, "has results to wait for")
+        selector, _ = await self._select(id, None, tenant)
+        if selector.schedule:
+            raise ValueError("a schedule has no end to wait for")
+        id = selector.id or selector.entry
+        request = wire.JobServiceWaitRequest(queue=self._text, id=id, tenant=selector.tenant or None)
+        end, last = _clock.now() + limit, "no answer came"
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(None if limit == math.inf else limit + PATIENCE):
+                while True:
+                    try:
+                        found = await self._wait_a_while(request, end)
+                    except DeadlineError as error:
+                        if limit == math.inf:
+                            raise
+                        last = str(error)
+                        continue
+                    if not found.HasField("job"):
+                        raise JobError(id, "unknown", "is unknown: it was removed, is forgotten, or was never added")
+                    if found.job.state in (JOB_STATE_DONE, JOB_STATE_DEAD):
+                        return id, found.job
+                    last = f"it is {read_job(found.job).state}"
+                    if _clock.now() >= end:
+                        break
+        raise JobError(id, "timeout", f"has not ended within {limit} s: {last}")
+
     async def _wait_a_while(self, request: wire.JobServiceWaitRequest, end: float) -> wire.JobServiceWaitResponse:
         async with self._link.waits:
             longest = _CROWDED_WAIT_SLICE if self._link.waits.locked() else _WAIT_SLICE
@@ -621,7 +633,7 @@ class Queue[Data]:
 
     async def _pages(self, request: wire.JobServiceListRequest) -> AsyncIterator[builtins.list[JobInfo]]:
         if request.HasField("filter"):
-            await self._link.require_version(TENANTS_VERSION, "a filter")
+            await self._require_filters(request.filter.HasField("parked"))
         if request.group or request.newest_first:
             what = f"the group {request.group!r}" if request.group else "newest_first"
             await self._link.require_version(_GROUPS_VERSION, what)
@@ -636,8 +648,17 @@ class Queue[Data]:
 
     async def _change_all(self, method: str, request: Any, response: type[Message], state: JobState, group: str) -> int:
         request.MergeFrom(type(request)(queue=self._text, state=_state_name(state), group=text_name(group, "group")))
+        await self._require_filters(request.filter.HasField("parked"))
+        count = superseded = 0
+        async for page in self._answers(method, request, response):
+            count, superseded = count + page.count, superseded + getattr(page, "superseded", 0)
+        _dead_letters.warn_of_superseded(self._key, superseded)
+        return count
+
+    async def _require_filters(self, has_parked: bool) -> None:
         await self._link.require_version(TENANTS_VERSION, "a filter")
-        return sum([page.count async for page in self._answers(method, request, response)])
+        if has_parked:
+            await self._link.require_version(PARKED_FILTER_VERSION, "the filter parked")
 
     async def _answers(self, method: str, request: Any, response: type[Message]) -> AsyncIterator[Any]:
         """Asks for one page after the other."""

@@ -2,11 +2,12 @@
 
 from typing import TypedDict
 
-from ._arguments import text_name
+from ._arguments import flag, text_name
 from ._generated import job_pb2
 from ._settings import refuse_options
 
 TENANTS_VERSION = 16
+PARKED_FILTER_VERSION = 17
 _BYTES_MAX = 64
 
 
@@ -19,6 +20,8 @@ class JobFilter(TypedDict, total=False):
     """Selects the jobs whose `id` begins with this text."""
     error_contains: str
     """Selects the jobs whose last failure has a reason that contains this text."""
+    parked: bool
+    """Selects the jobs that are parked, or those that are not. Without it, `remove_all` leaves parked jobs alone."""
 
 
 def tenant_name(name: str) -> str:
@@ -38,4 +41,6 @@ def write_filter(function: str, given: JobFilter) -> job_pb2.JobFilter:
         message.id_prefix = text_name(given["id_prefix"], "id_prefix")
     if "error_contains" in given:
         message.error_contains = text_name(given["error_contains"], "error_contains")
+    if "parked" in given:
+        message.parked = flag(given["parked"], "parked")
     return message

@@ -29,7 +29,7 @@ JOB_STATE_DONE: JobState
 JOB_STATE_DEAD: JobState
 
 class Job(_message.Message):
-    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule", "failure", "attempts", "group", "tenant", "waits_for", "cells", "parent")
+    __slots__ = ("id", "entry", "state", "data", "order", "deliveries", "worker", "progress", "result", "error", "add_time", "due_time", "start_time", "end_time", "schedule", "rule", "failure", "attempts", "group", "tenant", "waits_for", "cells", "parent", "discards_result")
     ID_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -53,6 +53,7 @@ class Job(_message.Message):
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     CELLS_FIELD_NUMBER: _ClassVar[int]
     PARENT_FIELD_NUMBER: _ClassVar[int]
+    DISCARDS_RESULT_FIELD_NUMBER: _ClassVar[int]
     id: str
     entry: str
     state: JobState
@@ -76,7 +77,8 @@ class Job(_message.Message):
     waits_for: str
     cells: _containers.RepeatedCompositeFieldContainer[JobCell]
     parent: JobParent
-    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ..., tenant: _Optional[str] = ..., waits_for: _Optional[str] = ..., cells: _Optional[_Iterable[_Union[JobCell, _Mapping]]] = ..., parent: _Optional[_Union[JobParent, _Mapping]] = ...) -> None: ...
+    discards_result: bool
+    def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., data: _Optional[bytes] = ..., order: _Optional[str] = ..., deliveries: _Optional[int] = ..., worker: _Optional[str] = ..., progress: _Optional[bytes] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., add_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., due_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., start_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., end_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., schedule: _Optional[str] = ..., rule: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., attempts: _Optional[_Iterable[_Union[JobAttempt, _Mapping]]] = ..., group: _Optional[str] = ..., tenant: _Optional[str] = ..., waits_for: _Optional[str] = ..., cells: _Optional[_Iterable[_Union[JobCell, _Mapping]]] = ..., parent: _Optional[_Union[JobParent, _Mapping]] = ..., discards_result: _Optional[bool] = ...) -> None: ...
 
 class JobCell(_message.Message):
     __slots__ = ("name", "kind", "state", "value", "value_bytes", "start_time", "due_time", "end_time", "children")
@@ -171,14 +173,16 @@ class JobSelector(_message.Message):
     def __init__(self, id: _Optional[str] = ..., entry: _Optional[str] = ..., schedule: _Optional[str] = ..., tenant: _Optional[str] = ...) -> None: ...
 
 class JobFilter(_message.Message):
-    __slots__ = ("tenant", "id_prefix", "error_contains")
+    __slots__ = ("tenant", "id_prefix", "error_contains", "parked")
     TENANT_FIELD_NUMBER: _ClassVar[int]
     ID_PREFIX_FIELD_NUMBER: _ClassVar[int]
     ERROR_CONTAINS_FIELD_NUMBER: _ClassVar[int]
+    PARKED_FIELD_NUMBER: _ClassVar[int]
     tenant: str
     id_prefix: str
     error_contains: str
-    def __init__(self, tenant: _Optional[str] = ..., id_prefix: _Optional[str] = ..., error_contains: _Optional[str] = ...) -> None: ...
+    parked: bool
+    def __init__(self, tenant: _Optional[str] = ..., id_prefix: _Optional[str] = ..., error_contains: _Optional[str] = ..., parked: _Optional[bool] = ...) -> None: ...
 
 class NewJob(_message.Message):
     __slots__ = ("data", "id", "order", "delay", "at", "every", "skip_if_waiting", "timeout", "keep_result", "fields", "unique", "replace", "tenant")

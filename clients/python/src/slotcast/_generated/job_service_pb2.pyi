@@ -247,12 +247,14 @@ class JobServiceRetryMatchingRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., filter: _Optional[_Union[_job_pb2.JobFilter, _Mapping]] = ..., group: _Optional[str] = ..., page_token: _Optional[str] = ...) -> None: ...
 
 class JobServiceRetryMatchingResponse(_message.Message):
-    __slots__ = ("count", "next_page_token")
+    __slots__ = ("count", "next_page_token", "superseded")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    SUPERSEDED_FIELD_NUMBER: _ClassVar[int]
     count: int
     next_page_token: str
-    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+    superseded: int
+    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ..., superseded: _Optional[int] = ...) -> None: ...
 
 class JobServiceRemoveMatchingRequest(_message.Message):
     __slots__ = ("queue", "state", "filter", "group", "page_token")
@@ -344,12 +346,14 @@ class JobServiceRedriveRequest(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., group: _Optional[str] = ..., count: _Optional[int] = ..., page_token: _Optional[str] = ...) -> None: ...
 
 class JobServiceRedriveResponse(_message.Message):
-    __slots__ = ("count", "next_page_token")
+    __slots__ = ("count", "next_page_token", "superseded")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    SUPERSEDED_FIELD_NUMBER: _ClassVar[int]
     count: int
     next_page_token: str
-    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ...) -> None: ...
+    superseded: int
+    def __init__(self, count: _Optional[int] = ..., next_page_token: _Optional[str] = ..., superseded: _Optional[int] = ...) -> None: ...
 
 class JobServiceSeekRequest(_message.Message):
     __slots__ = ("queue", "group", "time")

@@ -33,7 +33,7 @@ class JobServiceWorkRequest(_message.Message):
     def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: _Optional[bool] = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellRequest, _Mapping]]] = ...) -> None: ...
 
 class WorkOpen(_message.Message):
-    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series", "takes_full_series", "takes_cells")
+    __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series", "takes_full_series", "takes_cells", "takes_step_errors")
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     WORKER_FIELD_NUMBER: _ClassVar[int]
@@ -48,6 +48,7 @@ class WorkOpen(_message.Message):
     TAKES_SERIES_FIELD_NUMBER: _ClassVar[int]
     TAKES_FULL_SERIES_FIELD_NUMBER: _ClassVar[int]
     TAKES_CELLS_FIELD_NUMBER: _ClassVar[int]
+    TAKES_STEP_ERRORS_FIELD_NUMBER: _ClassVar[int]
     queues: _containers.RepeatedScalarFieldContainer[str]
     group: str
     worker: str
@@ -62,7 +63,8 @@ class WorkOpen(_message.Message):
     takes_series: bool
     takes_full_series: bool
     takes_cells: bool
-    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: _Optional[bool] = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: _Optional[bool] = ..., reports_starts: _Optional[bool] = ..., takes_series: _Optional[bool] = ..., takes_full_series: _Optional[bool] = ..., takes_cells: _Optional[bool] = ...) -> None: ...
+    takes_step_errors: bool
+    def __init__(self, queues: _Optional[_Iterable[str]] = ..., group: _Optional[str] = ..., worker: _Optional[str] = ..., concurrency: _Optional[int] = ..., settings: _Optional[_Union[_job_pb2.QueueSettings, _Mapping]] = ..., held: _Optional[_Iterable[str]] = ..., resumes: _Optional[bool] = ..., keys: _Optional[_Iterable[bytes]] = ..., partitions: _Optional[_Iterable[int]] = ..., relocates: _Optional[bool] = ..., reports_starts: _Optional[bool] = ..., takes_series: _Optional[bool] = ..., takes_full_series: _Optional[bool] = ..., takes_cells: _Optional[bool] = ..., takes_step_errors: _Optional[bool] = ...) -> None: ...
 
 class TokenSeries(_message.Message):
     __slots__ = ("pattern", "first", "count")
@@ -91,7 +93,7 @@ class JobProgress(_message.Message):
     def __init__(self, token: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class JobOutcome(_message.Message):
-    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "parked", "failure")
+    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "parked", "failure", "rethrown")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
     DONE_WITHOUT_RESULT_FIELD_NUMBER: _ClassVar[int]
@@ -100,6 +102,7 @@ class JobOutcome(_message.Message):
     RELEASED_FIELD_NUMBER: _ClassVar[int]
     PARKED_FIELD_NUMBER: _ClassVar[int]
     FAILURE_FIELD_NUMBER: _ClassVar[int]
+    RETHROWN_FIELD_NUMBER: _ClassVar[int]
     token: str
     done: bytes
     done_without_result: str
@@ -108,7 +111,8 @@ class JobOutcome(_message.Message):
     released: _duration_pb2.Duration
     parked: ParkedJob
     failure: _job_pb2.JobFailure
-    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ...) -> None: ...
+    rethrown: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ..., rethrown: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
     __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions", "confirmed_series", "cells", "serves_cells")
@@ -135,7 +139,7 @@ class JobServiceWorkResponse(_message.Message):
     def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., ready: _Optional[bool] = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellAnswer, _Mapping]]] = ..., serves_cells: _Optional[bool] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
-    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant")
+    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant", "idempotency_key")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
@@ -148,6 +152,7 @@ class LeasedJob(_message.Message):
     SERIES_FIELD_NUMBER: _ClassVar[int]
     FIRST_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
+    IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
     token: str
     queue: str
     entry: str
@@ -160,7 +165,8 @@ class LeasedJob(_message.Message):
     series: _stream_pb2.PackedFields
     first: int
     tenant: str
-    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: _Optional[bool] = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ...) -> None: ...
+    idempotency_key: str
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: _Optional[bool] = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ..., idempotency_key: _Optional[str] = ...) -> None: ...
 
 class JobCancellation(_message.Message):
     __slots__ = ("token", "reason")
@@ -171,7 +177,7 @@ class JobCancellation(_message.Message):
     def __init__(self, token: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class CellRequest(_message.Message):
-    __slots__ = ("token", "call", "name", "step", "result", "sleep", "signal", "children")
+    __slots__ = ("token", "call", "name", "step", "result", "sleep", "signal", "children", "failed", "caught", "within", "previous")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     CALL_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
@@ -180,6 +186,10 @@ class CellRequest(_message.Message):
     SLEEP_FIELD_NUMBER: _ClassVar[int]
     SIGNAL_FIELD_NUMBER: _ClassVar[int]
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    CAUGHT_FIELD_NUMBER: _ClassVar[int]
+    WITHIN_FIELD_NUMBER: _ClassVar[int]
+    PREVIOUS_FIELD_NUMBER: _ClassVar[int]
     token: str
     call: int
     name: str
@@ -188,7 +198,21 @@ class CellRequest(_message.Message):
     sleep: _duration_pb2.Duration
     signal: SignalWait
     children: NewChildren
-    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: _Optional[bool] = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ...) -> None: ...
+    failed: bool
+    caught: _containers.RepeatedCompositeFieldContainer[CaughtError]
+    within: _containers.RepeatedScalarFieldContainer[int]
+    previous: str
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: _Optional[bool] = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ..., failed: _Optional[bool] = ..., caught: _Optional[_Iterable[_Union[CaughtError, _Mapping]]] = ..., within: _Optional[_Iterable[int]] = ..., previous: _Optional[str] = ...) -> None: ...
+
+class CaughtError(_message.Message):
+    __slots__ = ("name", "error", "previous")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    PREVIOUS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    error: bytes
+    previous: str
+    def __init__(self, name: _Optional[str] = ..., error: _Optional[bytes] = ..., previous: _Optional[str] = ...) -> None: ...
 
 class SignalWait(_message.Message):
     __slots__ = ("timeout",)
@@ -197,19 +221,21 @@ class SignalWait(_message.Message):
     def __init__(self, timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class NewChildren(_message.Message):
-    __slots__ = ("queue", "jobs", "timeout", "partitions")
+    __slots__ = ("queue", "jobs", "timeout", "partitions", "remember")
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    REMEMBER_FIELD_NUMBER: _ClassVar[int]
     queue: str
     jobs: _containers.RepeatedCompositeFieldContainer[_job_pb2.NewJob]
     timeout: _duration_pb2.Duration
     partitions: int
-    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., partitions: _Optional[int] = ...) -> None: ...
+    remember: _duration_pb2.Duration
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., partitions: _Optional[int] = ..., remember: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class CellAnswer(_message.Message):
-    __slots__ = ("token", "call", "value", "empty", "park", "children", "error", "permanent")
+    __slots__ = ("token", "call", "value", "empty", "park", "children", "error", "thrown", "permanent", "ends_attempt")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     CALL_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -217,7 +243,9 @@ class CellAnswer(_message.Message):
     PARK_FIELD_NUMBER: _ClassVar[int]
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
+    THROWN_FIELD_NUMBER: _ClassVar[int]
     PERMANENT_FIELD_NUMBER: _ClassVar[int]
+    ENDS_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     token: str
     call: int
     value: bytes
@@ -225,8 +253,10 @@ class CellAnswer(_message.Message):
     park: bool
     children: ChildOutcomes
     error: _reply_pb2.Error
+    thrown: bytes
     permanent: bool
-    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: _Optional[bool] = ..., park: _Optional[bool] = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., permanent: _Optional[bool] = ...) -> None: ...
+    ends_attempt: bool
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: _Optional[bool] = ..., park: _Optional[bool] = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., thrown: _Optional[bytes] = ..., permanent: _Optional[bool] = ..., ends_attempt: _Optional[bool] = ...) -> None: ...
 
 class ChildOutcomes(_message.Message):
     __slots__ = ("first", "outcomes", "more", "failure")
@@ -253,7 +283,11 @@ class ChildOutcome(_message.Message):
     def __init__(self, state: _Optional[str] = ..., result: _Optional[bytes] = ..., error: _Optional[str] = ..., id: _Optional[str] = ...) -> None: ...
 
 class ParkedJob(_message.Message):
-    __slots__ = ("cells",)
+    __slots__ = ("cells", "caught", "runs_again")
     CELLS_FIELD_NUMBER: _ClassVar[int]
+    CAUGHT_FIELD_NUMBER: _ClassVar[int]
+    RUNS_AGAIN_FIELD_NUMBER: _ClassVar[int]
     cells: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, cells: _Optional[_Iterable[str]] = ...) -> None: ...
+    caught: _containers.RepeatedCompositeFieldContainer[CaughtError]
+    runs_again: bool
+    def __init__(self, cells: _Optional[_Iterable[str]] = ..., caught: _Optional[_Iterable[_Union[CaughtError, _Mapping]]] = ..., runs_again: _Optional[bool] = ...) -> None: ...

@@ -51,7 +51,7 @@ class Job[Data](BaseJob[Data]):
 
         ```python
         def fulfil(job: slotcast.Job):
-            receipt = job.step("charge", lambda: charge(job.data, key=job.id))
+            receipt = job.step("charge", lambda: charge(job.data, key=job.idempotency_key))
         ```
 
         If an earlier attempt has recorded the step, the call returns that result without running `function`. The result
@@ -220,7 +220,7 @@ class Queue[Data](Face[_queue.Queue[Data]]):
         job, adder = self._core._begin_run(data, misplaced, wait, options)
         with adder:
             call(adder.store, adder.prepare(job))
-        return call(self._core.wait, job.id, wait, tenant=job.tenant)
+        return call(self._core._result_of, job, wait)
 
     def add_many(self, jobs: Iterable[NewJob]) -> builtins.list[Added]:
         """Adds any number of jobs in batches, and returns an `Added` for each job, in the same order.
@@ -249,8 +249,8 @@ class Queue[Data](Face[_queue.Queue[Data]]):
         """Iterates over the jobs in one state, and fetches them page by page.
 
         `state` is `"delayed"`, `"waiting"`, `"running"`, `"done"` or `"dead"`. The list of done jobs has only jobs with
-        an `id`. With `newest_first=True`, dead or done jobs begin with the one that ended last. The keywords `tenant`,
-        `id_prefix` and `error_contains` filter the jobs, as `JobFilter` describes.
+        an `id`. With `newest_first=True`, dead or done jobs begin with the one that ended last. The keywords of
+        `JobFilter` filter the jobs.
         """
         pages = self._core._pages_of(state, group, newest_first, filter)
         return (job for page in iter(lambda: call(anext, pages, None), None) for job in page)

@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Self, get_args
@@ -43,7 +44,10 @@ class _Recording[Data](BaseJob[Data]):
         journal: TestJournal = vars(self).setdefault("_answers", TestJournal({}, {}))
         return journal
 
-    def _given(self, signals: Mapping[str, object] | None, children: Mapping[str, Sequence[object]] | None) -> Self:
+    def _given(
+        self, key: str | None, signals: Mapping[str, object] | None, children: Mapping[str, Sequence[object]] | None
+    ) -> Self:
+        vars(self)["_idempotency_key"] = str(uuid.uuid4()) if key is None else text_name(key, "idempotency_key")
         vars(self)["_answers"] = TestJournal(signals or {}, children or {})
         return self
 
@@ -93,6 +97,7 @@ def job[Data](
     delivery: int = 1,
     context: object = None,
     tenant: str | None = None,
+    idempotency_key: str | None = None,
     signals: Mapping[str, object] | None = None,
     children: Mapping[str, Sequence[object]] | None = None,
 ) -> TestJob[Data]:
@@ -111,7 +116,7 @@ def job[Data](
     ```
 
     The handler gets `data` unchanged, so pass what the queue's validator would return. `delivery` is the number of the
-    attempt. The job runs its steps and ends its sleeps at once.
+    attempt, and `idempotency_key` is random unless you pass one. The job runs its steps and ends its sleeps at once.
 
     - `signals` maps the name of each signal to its value. A wait for any other signal times out at once if it has a
       timeout, and otherwise raises `Parked`.
@@ -120,7 +125,7 @@ def job[Data](
     """
     _check(id, queue, delivery, tenant)
     made = TestJob(data, id, _ENTRY_ID, delivery, context, threading.Event(), queue=queue, tenant=tenant)
-    return made._given(signals, children)
+    return made._given(idempotency_key, signals, children)
 
 
 def aio_job[Data](
@@ -131,6 +136,7 @@ def aio_job[Data](
     delivery: int = 1,
     context: object = None,
     tenant: str | None = None,
+    idempotency_key: str | None = None,
     signals: Mapping[str, object] | None = None,
     children: Mapping[str, Sequence[object]] | None = None,
 ) -> AioTestJob[Data]:
@@ -152,7 +158,7 @@ def aio_job[Data](
     """
     _check(id, queue, delivery, tenant)
     made = AioTestJob(data, id, _ENTRY_ID, delivery, context, asyncio.Event(), queue=queue, tenant=tenant)
-    return made._given(signals, children)
+    return made._given(idempotency_key, signals, children)
 
 
 def _check(id: str, queue: str, delivery: int, tenant: str | None) -> None:
