@@ -168,7 +168,8 @@ export class JobError extends SlotcastError {
    *
    * `unknown` means that the job was never added, was removed, or has been forgotten.
    *
-   * `dropped` means that the job is done, but that its result could not be stored.
+   * `dropped` means that the job is done, but that its result could not be stored, or that `run` has met a job with
+   * its id that keeps no result.
    *
    * `timeout` means that the call has stopped waiting. The job may still run.
    */

@@ -49,7 +49,7 @@ export type RedriveOptions = GroupOptions & {
   readonly count?: number
 }
 
-type Page = { readonly count: number; readonly nextPageToken: string }
+type Page = { readonly count: number; readonly superseded: number; readonly nextPageToken: string }
 
 type Host = {
   readonly client: Executor & { readonly groups: Groups }
@@ -95,6 +95,7 @@ export async function redrive(
 ): Promise<number> {
   checkWhole('count', count)
   let done = 0
+  let superseded = 0
   const left = (): number => (count ?? Number.MAX_SAFE_INTEGER) - done
   const inPages = async (
     pageAt: (token: string, count: number) => Promise<Page>,
@@ -102,6 +103,7 @@ export async function redrive(
     for (let token = ''; left() > 0;) {
       const page = await pageAt(token, Math.min(left(), REDRIVE_COUNT_MAX))
       done += page.count
+      superseded += page.superseded
       token = page.nextPageToken
       if (token === '') break
     }
@@ -114,15 +116,23 @@ export async function redrive(
     else if (index === null)
       await inPages(async (token, most) => {
         const words = ['XGROUP', 'REDRIVE', key, group, 'COUNT', most, 'CURSOR', token || '0']
-        const [next, moved] = (await host.client.execute(words, call)) as [string, number]
-        return { count: moved, nextPageToken: next === '0' ? '' : next }
+        const reply = (await host.client.execute(words, call)) as [string, number, number?]
+        const [next, moved, stayed = 0] = reply
+        return { count: moved, superseded: stayed, nextPageToken: next === '0' ? '' : next }
       })
     else if (index === 0)
       await inPages((pageToken, most) =>
         host.calls.once(service.redrive, { queue, group, count: most, pageToken }, call),
       )
   })
+  warnOfSuperseded(queue, superseded)
   return done
+}
+
+export function warnOfSuperseded(queue: string, count: number): void {
+  if (count === 0) return
+  const text = `${count} of the dead jobs of queue ${queue} stayed dead, because a newer job has taken the id`
+  process.emitWarning(text, { code: 'SLOTCAST_SUPERSEDED' })
 }
 
 /** Visits the queue's own stream, whose index is null. If that meets WRONGTYPE, it visits the partitions in turn. */

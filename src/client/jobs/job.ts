@@ -64,6 +64,14 @@ export class Job<Data> {
     this.#settings = settings
   }
 
+  /**
+   * A text that no other job has, and that is the same in every attempt of this one. Pass it to a service that must act
+   * only once, or use it as the id of a job that this one adds.
+   */
+  get idempotencyKey(): string {
+    return this.#attempt.leased.idempotencyKey
+  }
+
   /** The group of the worker that runs the job. It is `workers` unless the worker has the option `group`. */
   get group(): string {
     return this.#group

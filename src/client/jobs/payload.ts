@@ -1,8 +1,9 @@
 // The data, progress and result of a job as JSON, and the schema that checks the data.
 
 import { isUtf8 } from 'node:buffer'
-import { inspect, types } from 'node:util'
+import { inspect } from 'node:util'
 import { UnrecoverableError, UsageError } from '../errors.ts'
+import { parseExactly, refuseLosses } from './exact-json.ts'
 
 const ISSUES_SHOWN = 3
 /** It is global, since `tracing` may come from another copy of the library. */
@@ -73,35 +74,11 @@ export function jsonBytesOf(what: string, value: unknown, bytesMax: number): Buf
   throw new UsageError(`${what} has ${bytes.length} bytes, and the limit is ${bytesMax}`)
 }
 
-/** Finds what JSON silently turns into `null` or `{}`. A replacer would be slower. `given` has no cycles. */
-function refuseLosses(name: string | number, given: unknown): void {
-  if (typeof given === 'string') return
-  const { toJSON } = (given ?? {}) as { toJSON?: unknown }
-  const value: unknown = typeof toJSON === 'function' ? toJSON.call(given, String(name)) : given
-  const loss = value === null && types.isDate(given) ? 'an invalid Date' : lossOf(value)
-  if (loss !== null) throw new Error(`${name === '' ? 'it' : name} is ${loss}`)
-  if (Array.isArray(value)) for (let i = 0; i < value.length; i += 1) refuseLosses(i, value[i])
-  else if (typeof value === 'object' && value !== null)
-    for (const key of Object.keys(value)) refuseLosses(key, value[key as keyof object])
-}
-
-function lossOf(value: unknown): string | null {
-  if (typeof value === 'number') return Number.isFinite(value) ? null : String(value)
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return null
-  // Unlike `instanceof`, this knows the objects of other realms.
-  const tag = Object.prototype.toString.call(value)
-  if (tag === '[object Object]' || types.isTypedArray(value)) return null
-  if (types.isBoxedPrimitive(value)) return lossOf(value.valueOf())
-  if (types.isMap(value) || types.isSet(value)) return 'a Map or a Set'
-  const isOpaque = /(?:Error|Promise)]$/.test(tag) || Object.keys(value).length === 0
-  return isOpaque ? `of the type ${tag.slice('[object '.length, -1)}` : null
-}
-
 function parse(bytes: Buffer | string): unknown {
   if (typeof bytes !== 'string' && !isUtf8(bytes))
     throw quotingData(new UnrecoverableError('data is not JSON: it is not UTF-8'))
   try {
-    return JSON.parse(bytes.toString())
+    return parseExactly(bytes.toString())
   } catch (error) {
     throw quotingData(new UnrecoverableError(`data is not JSON: ${reasonOf(error)}`))
   }

@@ -1,7 +1,7 @@
 // A queue of jobs: a stream with the group `workers` (docs/jobs.md), or one for each partition
 // (docs/order-and-limits.md#partitions).
 
-import { JOURNAL_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
+import { JOURNAL_LEVEL, KEEPING_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import { splitEntry } from '../../base/partitions.ts'
 import type * as wire from '../../gen/slotcast/v1/job.ts'
 import {
@@ -11,7 +11,7 @@ import {
 } from '../../gen/slotcast/v1/job_service.ts'
 import { checkFlag, checkText, checkWhole, kindOf } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
-import { DeadlineError, ReplyError, UsageError } from '../errors.ts'
+import { DeadlineError, JobError, ReplyError, UsageError } from '../errors.ts'
 import type { CallOptions, Executor } from '../executor.ts'
 import { OptionNames } from '../option-names.ts'
 import type { Propagator } from '../propagator.ts'
@@ -27,6 +27,7 @@ import {
   type GroupOptions,
   type RedriveOptions,
   redrive,
+  warnOfSuperseded,
 } from './dead-jobs.ts'
 import type { JobStory } from './failure.ts'
 import { GROUP, type JobHandler } from './job.ts'
@@ -77,7 +78,7 @@ import {
   type TenantStatus,
   tenantStatusOf,
 } from './tenants.ts'
-import { resultOf, type WaitOptions } from './waiting.ts'
+import { awaitDone, resultIn, type WaitOptions } from './waiting.ts'
 import type { WorkOptions } from './work-options.ts'
 import type { Worker } from './worker.ts'
 
@@ -226,6 +227,13 @@ type JobRequest = {
   readonly queue: string
   readonly job: Selector
   readonly group: string | undefined
+}
+
+/** A field that is missing in a request's body must not become an approval. */
+function signalValueIn(given: readonly unknown[]): unknown {
+  if (given.length === 0) return true
+  if (given[0] !== undefined) return given[0]
+  throw new UsageError('the value of a signal is undefined. Pass true or null if it has no other')
 }
 
 /** What the queues of a client share. */
@@ -379,10 +387,10 @@ export class Queue<Data = unknown, Input = Data> {
     db: Transaction,
     job: JobName,
     name: string,
-    value?: unknown,
-    options: RowOptions = {},
+    ...rest: [value?: unknown, options?: RowOptions]
   ): Promise<void> {
-    const json = signalBytesOf(name, value).toString()
+    const [, options = {}] = rest
+    const json = signalBytesOf(name, signalValueIn(rest)).toString()
     const change = { job, json, action: { signal: name } }
     await this.#host.outbox.change(this.#destination, db, change, ROW_NAMES.take(options))
   }
@@ -465,7 +473,9 @@ export class Queue<Data = unknown, Input = Data> {
     })
     await this.#host.adder.add(job, options)
     const selector = { by: { $case: 'id', value: id }, tenant: job.tenant } as const
-    return (await resultOf(this.#host.calls, this.name, selector, { ...options, waitMs })) as Result
+    const done = await awaitDone(this.#host.calls, this.name, selector, { ...options, waitMs })
+    if (!done.discardsResult) return resultIn(done) as Result
+    throw new JobError(id, 'dropped', 'is done, but it was first added without keepResult')
   }
 
   /**
@@ -483,7 +493,7 @@ export class Queue<Data = unknown, Input = Data> {
     const options = WAIT_NAMES.take(given)
     if (options.waitMs !== Infinity) checkWhole('waitMs', options.waitMs)
     const { job: selector } = await this.#select(job, { ...options, group: GROUP })
-    return (await resultOf(this.#host.calls, this.name, selector, options)) as Result
+    return resultIn(await awaitDone(this.#host.calls, this.name, selector, options)) as Result
   }
 
   /**
@@ -494,17 +504,18 @@ export class Queue<Data = unknown, Input = Data> {
    * ```ts
    * await orders.signal('order-7', 'approval', { by: 'ann' })
    * ```
-   * @param value Any JSON value of up to 1 MiB. The default is `true`.
+   * @param rest The value, which is any JSON value of up to 1 MiB, and the options. A call without a value sends `true`.
+   * @throws {@link UsageError} if you pass `undefined` as the value.
    * @throws {@link ReplyError} with the reason `NO_SUCH_JOB` if the job is unknown or done.
    */
   async signal(
     job: JobName,
     name: string,
-    value?: unknown,
-    given: SignalOptions = {},
+    ...rest: [value?: unknown, options?: SignalOptions]
   ): Promise<SignalOutcome> {
+    const [, given = {}] = rest
     const options = SIGNAL_NAMES.take(given)
-    const signal = { queue: this.name, name, value: signalBytesOf(name, value) }
+    const signal = { queue: this.name, name, value: signalBytesOf(name, signalValueIn(rest)) }
     const { job: selector } = await this.#select(job, { ...options, group: GROUP })
     await this.#host.version.require('signal', options, JOURNAL_LEVEL)
     const request = { ...signal, job: selector }
@@ -557,6 +568,12 @@ export class Queue<Data = unknown, Input = Data> {
     return this.#host.version.require(feature, options, TENANTS_LEVEL)
   }
 
+  /** An older node would ignore a part that it does not know, and choose other jobs. */
+  #requireFilter({ parked }: wire.JobFilter, options: CallOptions): Promise<void> {
+    if (parked === undefined) return this.#requireTenants('a filter', options)
+    return this.#host.version.require('the filter parked', options, KEEPING_LEVEL)
+  }
+
   /**
    * Iterates over the jobs in one state, and fetches them page by page. The options can filter the jobs. The list of
    * done jobs contains only those that have an id.
@@ -586,7 +603,7 @@ export class Queue<Data = unknown, Input = Data> {
     const filter = filterMessageOf(options)
     if (newestFirst && state !== 'dead' && state !== 'done')
       throw new UsageError('newestFirst is only for dead and done jobs')
-    if (filter) await this.#requireTenants('a filter', options)
+    if (filter) await this.#requireFilter(filter, options)
     if (newestFirst) await this.#host.version.require('newestFirst', options)
     const group = await this.#furtherGroup(options.group ?? GROUP, options)
     for await (const job of this.#list({ which, group, newestFirst, filter }, options))
@@ -633,6 +650,7 @@ export class Queue<Data = unknown, Input = Data> {
    * await orders.retry('order-7')
    * ```
    * @returns False if the job is neither dead nor delayed.
+   * @throws {@link ReplyError} with the reason `JOB_SUPERSEDED` if a newer job has taken the dead job's id.
    */
   async retry(job: JobName, given: LookUpOptions = {}): Promise<boolean> {
     const options = LOOK_UP_NAMES.take(given)
@@ -662,14 +680,15 @@ export class Queue<Data = unknown, Input = Data> {
    * ```ts
    * await mail.retryAll('dead', { errorContains: 'timeout' })
    * ```
-   * @returns How many jobs were retried.
+   * @returns How many jobs were retried. A dead job whose id a newer job has taken stays dead, with a warning.
    */
   retryAll(state: 'dead' | 'delayed', filter: FilterOptions): Promise<number> {
     return this.#changeAll(service.retryMatching, state, filter)
   }
 
   /**
-   * Deletes all jobs in one state that fit the filter, as {@link Queue.remove} does. Every job fits the filter `{}`.
+   * Deletes all jobs in one state that fit the filter, as {@link Queue.remove} does. Every job fits the filter `{}`,
+   * except that parked jobs stay unless the filter has `parked: true`.
    *
    * @returns How many jobs were deleted.
    */
@@ -687,14 +706,17 @@ export class Queue<Data = unknown, Input = Data> {
     const { group = '' } = options
     const which = { state: stateNumberOf(state), filter: strictFilterOf(given) }
     const request = { queue: this.name, ...which, group, pageToken: '' }
-    await this.#requireTenants('a filter', options)
+    await this.#requireFilter(which.filter, options)
     await this.#declare(options)
     let count = 0
+    let superseded = 0
     do {
       const page = await this.#host.calls.once(method, request, options)
       count += page.count
+      if ('superseded' in page) superseded += Number(page.superseded)
       request.pageToken = page.nextPageToken
     } while (request.pageToken !== '')
+    warnOfSuperseded(this.name, superseded)
     return count
   }
 

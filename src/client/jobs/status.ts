@@ -85,8 +85,8 @@ export type JobCell = {
   /** Whether this is a step, a sleep, a signal or a set of children. */
   readonly kind: 'step' | 'sleep' | 'signal' | 'children'
   /**
-   * How far the step or the wait has come. Only a signal can have the state `timeout`, and only children can have
-   * `failed`.
+   * How far the step or the wait has come. Only a signal can have the state `timeout`, and only a step or
+   * children can have `failed`.
    */
   readonly state: 'waiting' | 'done' | 'timeout' | 'failed'
   /** The result of the step or the value of the signal. It is undefined if it is larger than 1 KiB. */

@@ -1,7 +1,7 @@
 // The tenants of a queue, and the filters that choose jobs (docs/tenants.md).
 
 import type * as wire from '../../gen/slotcast/v1/job.ts'
-import { checkText } from '../arguments.ts'
+import { checkFlag, checkText } from '../arguments.ts'
 import { msOf } from '../consume/duration.ts'
 import { UsageError } from '../errors.ts'
 import { type TenantLimits, tenantLimitsIn } from './queue-settings.ts'
@@ -24,6 +24,11 @@ export type JobFilter = {
   readonly idPrefix?: string
   /** Chooses the jobs whose `error` contains this text. Upper and lower case differ. */
   readonly errorContains?: string
+  /**
+   * Chooses the jobs that are parked, or with false those that are not. Without it, `removeAll` leaves parked jobs
+   * alone, and the other calls choose both. It needs cluster version 17.
+   */
+  readonly parked?: boolean
 }
 
 /** The counts and the limits of one tenant, as {@link Queue.tenants} yields them. */
@@ -44,7 +49,12 @@ export type TenantStatus = {
   readonly settings: Required<TenantLimits> & { readonly pausedForMs?: number }
 }
 
-export const FILTER_NAMES = { tenant: true, idPrefix: true, errorContains: true } as const
+export const FILTER_NAMES = {
+  tenant: true,
+  idPrefix: true,
+  errorContains: true,
+  parked: true,
+} as const
 
 /** The cluster checks a name too, but the row of a transaction only after its commit. @throws UsageError */
 export function checkTenant(name: string | undefined): void {
@@ -56,12 +66,13 @@ export function checkTenant(name: string | undefined): void {
 
 /** @returns undefined: all jobs fit @throws UsageError */
 export function filterMessageOf(filter: JobFilter): wire.JobFilter | undefined {
-  const { tenant, idPrefix, errorContains } = filter
+  const { tenant, idPrefix, errorContains, parked } = filter
   checkTenant(tenant)
   checkText('idPrefix', idPrefix)
   checkText('errorContains', errorContains)
-  if ((tenant ?? idPrefix ?? errorContains) === undefined) return undefined
-  return { tenant, idPrefix: idPrefix ?? '', errorContains: errorContains ?? '' }
+  checkFlag('parked', parked)
+  if ((tenant ?? idPrefix ?? errorContains ?? parked) === undefined) return undefined
+  return { tenant, idPrefix: idPrefix ?? '', errorContains: errorContains ?? '', parked }
 }
 
 /** For a change, a part that is undefined by mistake would choose the jobs of all tenants. @throws UsageError */

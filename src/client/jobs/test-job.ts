@@ -1,5 +1,6 @@
 // A job for the unit test of a handler. It needs no cluster.
 
+import { randomUUID } from 'node:crypto'
 import { checkWhole } from '../arguments.ts'
 import { UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
@@ -22,6 +23,8 @@ export type TestJobOptions = TestAnswers & {
   readonly tenant?: string
   /** The job's entry ID. By default, each test job of the process gets a different one. */
   readonly entryId?: string
+  /** The job's idempotency key. By default, each test job gets a different one. */
+  readonly idempotencyKey?: string
   /** The number of the attempt. The default is 1. */
   readonly delivery?: number
   /** The group of the job's worker. The default is `workers`. */
@@ -33,7 +36,7 @@ export type TestJobOptions = TestAnswers & {
 }
 
 const NAMES = new OptionNames<TestJobOptions>('testJob', {
-  ...{ queue: true, id: true, entryId: true, delivery: true },
+  ...{ queue: true, id: true, entryId: true, idempotencyKey: true, delivery: true },
   ...{ tenant: true, group: true, fields: true, context: true },
   ...{ steps: true, signals: true, children: true },
 })
@@ -52,7 +55,7 @@ export class TestJob<Data> extends Job<Data> {
   constructor(data: Data, options: TestJobOptions) {
     made += 1
     const { queue = 'test', id = '', entryId: entry = `${made}-0`, delivery = 1 } = options
-    const { tenant = '' } = options
+    const { tenant = '', idempotencyKey = randomUUID() } = options
     const fields = Object.entries(options.fields ?? {}).map(([name, value]) => ({
       name: Buffer.from(name),
       value: Buffer.from(value),
@@ -61,7 +64,7 @@ export class TestJob<Data> extends Job<Data> {
     const reported: unknown[] = []
     const broker = new TestJournal(options)
     const attempt = new Attempt(
-      { ...unused, queue, id, tenant, entry, delivery, fields, idempotencyKey: entry },
+      { ...unused, queue, id, tenant, entry, delivery, fields, idempotencyKey },
       ({ progress, journal }) => {
         if (journal?.hasUnsent) broker.serve(journal)
         else reported.push(JSON.parse(String(progress)))
@@ -96,8 +99,10 @@ export class TestJob<Data> extends Job<Data> {
  */
 export function testJob<Data>(data: Data, options: TestJobOptions = {}): TestJob<Data> {
   NAMES.check(options)
-  const { queue = '', id = '', entryId = '', group = '', delivery = 1, fields } = options
-  for (const [name, value] of Object.entries({ ...fields, queue, id, entryId, group }))
+  const { queue = '', id = '', entryId = '', group = '', idempotencyKey = '' } = options
+  const { delivery = 1, fields } = options
+  const texts = { ...fields, queue, id, entryId, group, idempotencyKey }
+  for (const [name, value] of Object.entries(texts))
     if (typeof value !== 'string') throw new UsageError(`${name} must be a string`)
   for (const name of ['steps', 'signals', 'children'] as const) {
     const { [name]: given = {} } = options

@@ -26,13 +26,13 @@ export type WaitOptions = TenantOption & {
   readonly signal?: AbortSignal
 }
 
-/** @throws JobError */
-export async function resultOf(
+/** @returns the job, once it is done @throws JobError */
+export async function awaitDone(
   calls: JobCalls,
   queue: string,
   { by: { value: id }, tenant }: Selector,
   options: WaitOptions,
-): Promise<unknown> {
+): Promise<Job> {
   const { waitMs = Infinity } = options
   const endsAt = performance.now() + waitMs
   const leftMs = (): number => Math.max(0, Math.ceil(endsAt - performance.now()))
@@ -56,12 +56,13 @@ export async function resultOf(
       throw new JobError(id, 'unknown', 'is unknown: it was removed, forgotten or never added')
     if (job.state === JobState.JOB_STATE_DEAD)
       throw new JobError(id, 'dead', `is dead: ${job.error}`, undefined, storyOf(job).failure)
-    if (job.state === JobState.JOB_STATE_DONE) return resultIn(job)
+    if (job.state === JobState.JOB_STATE_DONE) return job
   } while (leftMs() > 0)
   throw new JobError(id, 'timeout', late)
 }
 
-function resultIn({ id, result, error }: Job): unknown {
+/** @throws JobError */
+export function resultIn({ id, result, error }: Job): unknown {
   const value = storedValueOf(result)
   if (error === '' && (value !== undefined || result.length === 0)) return value
   const why = error || 'it is not JSON'
