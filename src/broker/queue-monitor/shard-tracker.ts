@@ -18,7 +18,7 @@ import type { ReportSlicer, Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
 import { Top } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
-import { type RefreshContext, streamLength, TrackedStream } from './tracked-stream.ts'
+import { deadCountOf, type RefreshContext, TrackedStream } from './tracked-stream.ts'
 import { LOOK_UNITS, UnworkedQueues } from './unworked-queues.ts'
 
 const LOOKUP_UNITS = 3
@@ -163,7 +163,7 @@ export class ShardTracker implements KeyCounter {
   *#addDue(keys: Set<string>, until: Ms): Sliced {
     const { slicer } = this.#ports
     for (const [key, rows] of this.#withDead) {
-      if (rows.some(row => streamLength(this.keyspace, row.deadKey) !== row.dead)) keys.add(key)
+      if (rows.some(row => deadCountOf(this.keyspace, key, row.deadKey) !== row.dead)) keys.add(key)
       if (slicer.spend(rows.length * LOOKUP_UNITS)) yield
     }
     if (this.#dueAt > until) return

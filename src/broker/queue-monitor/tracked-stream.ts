@@ -10,6 +10,7 @@ import { deadLetterKeyOf } from '../../machine/stream/delivery/companions.ts'
 import { type Lag, lagCounter } from '../../machine/stream/delivery/figures.ts'
 import type { Group } from '../../machine/stream/groups/group.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { ownLengthOf } from '../../machine/stream/jobs/own-counts.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
 import { activeTenantsOf } from '../../machine/stream/tenants/configuring.ts'
 import { bystandersOf } from './bystanders.ts'
@@ -38,9 +39,9 @@ export type RefreshContext = {
 }
 
 /** The length of the stream at `key`; 0: there is none. */
-export function streamLength(keyspace: Keyspace, key: string | null): number {
-  const value = key === null ? null : keyspace.inspect(key)
-  return value?.type === 'stream' ? value.length : 0
+export function deadCountOf(keyspace: Keyspace, key: string, deadKey: string | null): number {
+  const value = deadKey === null ? null : keyspace.inspect(deadKey)
+  return ownLengthOf(keyspace, key, value?.type === 'stream' ? value : null)
 }
 
 /** Whether a worker or an operator has set the stream up as a queue of jobs. */
@@ -168,7 +169,7 @@ export class TrackedStream {
     row.noteLag(this.stream, lag, now)
     row.ofJobs = group.management !== null && (this.partition !== null || isSetUpQueue(this.stream))
     const deadKey = deadLetterKeyOf(this.key, name, group)
-    row.dead = streamLength(keyspace, deadKey)
+    row.dead = deadCountOf(keyspace, this.key, deadKey)
     // A group's own dead letters arrive with a change of its stream. A named stream may be shared.
     const isNamed = (group.management?.settings.deadLetter ?? '') !== ''
     row.deadKey = row.dead > 0 || isNamed ? deadKey : null

@@ -155,6 +155,11 @@ export class Ends {
     return this.#byName.get(name)?.id ?? null
   }
 
+  /** How many recurring entries have a name that begins with `prefix`. */
+  countNamed(prefix: string): number {
+    return this.#byName.keys().reduce((sum, name) => sum + Number(name.startsWith(prefix)), 0)
+  }
+
   nameOf(id: StreamId): string | null {
     return this.#recurring.get(formatId(id))?.name ?? null
   }

@@ -40,6 +40,10 @@ export function scheduleIn(later: Stream, key: string, name: string): StreamId |
   return later.delivery?.ends.named(nameOf(key, name)) ?? null
 }
 
+export function scheduleCountIn(later: Stream | null, key: string): number {
+  return later?.delivery?.ends.countNamed(nameOf(key, '')) ?? 0
+}
+
 type Namesake = {
   readonly id: StreamId
   readonly notes: Notes | undefined

@@ -4,6 +4,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Group } from '../groups/group.ts'
 import { lagOf } from '../groups/lag.ts'
+import { ownLengthOf } from '../jobs/own-counts.ts'
 import { journalsIn, oldestIn } from '../journal/ages.ts'
 import type { InGroup } from '../journal/attempts.ts'
 import { type IdRange, skipsWithin } from '../lineage.ts'
@@ -90,6 +91,6 @@ export function figuresOf(
     waiting: group.releasedCount - (ready - readyInLanes),
     leased: group.leasedCount,
     held: group.passedCount - readyInLanes,
-    dead: dead?.type === 'stream' ? dead.length : 0,
+    dead: ownLengthOf(state, key, dead?.type === 'stream' ? dead : null),
   }
 }

@@ -13,10 +13,12 @@ import { Prng } from '../../../prng.ts'
 import type { Text } from '../../../string/text.ts'
 import { companionOf } from '../../delivery/companions.ts'
 import { holdsLocation } from '../new-job.ts'
-import { ownedRecordOf } from '../record.ts'
+import { decodeRecordHead, ownedRecordOf, recordKeyOf } from '../record.ts'
 
 /** The oldest keys of a slot that are looked at. */
 export const WALKED_MAX = 128
+/** The keys of a slot that are searched for any id. This decides the state, so only a level changes it. */
+const SEARCHED_MAX = 20_000
 /** Keys that are drawn from a whole database, in a few milliseconds. */
 const DRAWS = 2048
 const DRAWN_VALID_MS: Ms = 2_000
@@ -26,7 +28,7 @@ const ID_KEY = /^([^{]*\{[^}]+\}.*?):id:/s
 
 export type StringFigures = { readonly count: number; readonly memoryBytes: number }
 
-type Tally = { ids: number; records: number; bytes: number }
+type Tally = { ids: number; records: number; bytes: number; owners: Set<string> }
 
 /** Some keys of one slot. */
 class Sample {
@@ -42,14 +44,22 @@ class Sample {
     const name = owned?.queue ?? (holdsLocation(value) ? ID_KEY.exec(key)?.[1] : undefined)
     const prefix = name === undefined ? null : companionOf(name, '')
     if (prefix === null) return
-    const tally = getOrMake(this.tallies, prefix, () => ({ ids: 0, records: 0, bytes: 0 }))
+    const tally = getOrMake(this.tallies, prefix, () => ({
+      ids: 0,
+      records: 0,
+      bytes: 0,
+      owners: new Set(),
+    }))
+    if (owned !== null) tally.owners.add(owned.queue)
     tally[owned === null ? 'ids' : 'records'] += 1
     tally.bytes += KEY_BYTES + key.length + (value as Text).length
   }
 
   /** @param keys how many the slot has */
-  figuresOf(prefix: string, keys: number): StringFigures {
-    const { ids = 0, records = 0, bytes = 0 } = this.tallies.get(prefix) ?? {}
+  figuresOf(queue: string, keys: number): StringFigures {
+    const tally = this.tallies.get(companionOf(queue, '') ?? '')
+    const isOfTwin = tally !== undefined && tally.owners.size > 0 && !tally.owners.has(queue)
+    const { ids = 0, records = 0, bytes = 0 } = (isOfTwin ? undefined : tally) ?? {}
     const scale = keys / Math.max(1, this.size)
     // Most ids have both keys. If the two numbers differ only by chance, their mean is the better estimate.
     const isChance = keys > this.size && (ids - records) ** 2 < 9 * (ids + records)
@@ -97,14 +107,38 @@ export function stringFiguresOf(state: Keyspace, queue: string): StringFigures {
   // Draws differ between replicas, and a reply within an entry must not.
   const own = keys > WALKED_MAX && !state.shared.applies ? drawnIn(state).get(slot) : undefined
   const sample = own !== undefined && own.size >= WALKED_MAX ? own : oldestIn(state.store, slot)
-  return sample.figuresOf(companionOf(queue, '') ?? '', keys)
+  return sample.figuresOf(queue, keys)
+}
+
+/** Whether `queue` remembers an id or a result in a string. Null: its slot has too many keys to tell. */
+export function mayHaveStringIds(state: Keyspace, queue: string): boolean | null {
+  const { store, shared } = state
+  const [records, ids] = [recordKeyOf(queue, ''), companionOf(queue, 'id:')]
+  if (records === null || ids === null) return false
+  let location = store.slots.oldest(slotOfKey(queue))
+  for (let left = SEARCHED_MAX; location !== NOWHERE; location = store.slots.after(location)) {
+    if (left-- === 0) return null
+    if (store.expiryOf(location) <= shared.now || store.typeOf(location) !== 'string') continue
+    const { key, value } = store.read(location)
+    if (key.startsWith(records) && decodeRecordHead(queue, value) !== null) return true
+    if (key.startsWith(ids) && holdsLocation(value)) {
+      const recordKey = records + key.slice(ids.length)
+      // Clients of 0.3 write no record.
+      if ((ownedRecordOf(recordKey, state.inspect(recordKey))?.queue ?? queue) === queue)
+        return true
+    }
+  }
+  return false
 }
 
 /** The queues whose strings are a noticeable part of the database, with rougher figures. */
 export function* queuesWithStrings(state: Keyspace): Generator<[string, StringFigures]> {
   for (const [slot, sample] of drawnIn(state))
-    for (const prefix of sample.tallies.keys())
-      yield [queueWith(state, prefix), sample.figuresOf(prefix, state.countInSlot(slot))]
+    for (const [prefix, { owners }] of sample.tallies) {
+      const [owner] = owners
+      const queue = owner ?? queueWith(state, prefix)
+      yield [queue, sample.figuresOf(queue, state.countInSlot(slot))]
+    }
 }
 
 function queueWith(state: Keyspace, prefix: string): string {
