@@ -5,7 +5,7 @@ import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Stream } from '../../../api/schemas/streams.ts'
 import { type Action, ActionButton, confirmedName } from '../../parts/action.tsx'
 import { Field } from '../../parts/field.tsx'
-import { call } from '../../state/request.ts'
+import { asRequestError, call, RequestError } from '../../state/request.ts'
 import { go, streamPath } from '../../state/route.ts'
 import { shortName, visible } from '../../text/bytes.ts'
 import { counted, exactDuration, moment, parsePosition } from '../../text/format.ts'
@@ -57,6 +57,18 @@ function Retention({ ms = 0 }: { ms?: number }): VNode {
   )
 }
 
+/** Configuring a queue that exists would change it. */
+async function exists(key: Bytes): Promise<boolean> {
+  try {
+    await call('getStream', { key })
+    return true
+  } catch (error) {
+    // The call that creates the queue reports any other cause itself.
+    if (asRequestError(error).isPassing) throw error
+    return false
+  }
+}
+
 export function createQueue(): Action {
   return {
     title: 'Create a partitioned queue',
@@ -92,6 +104,7 @@ export function createQueue(): Action {
         groups,
         ...(retentionMs > 0 && { retentionMs }),
       }
+      if (await exists(key)) throw new RequestError(409, `the queue ${shortName(key)} exists`)
       await call('configureJobQueue', { key }, { body })
       go(streamPath(key))
       return `The queue ${shortName(key)} is ready.`

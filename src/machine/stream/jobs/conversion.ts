@@ -1,7 +1,7 @@
-// Lets a plain queue that holds no job give its name to a partitioned one, which takes over its groups and settings.
+// Lets a plain queue that holds no job and remembers no id give its name to a partitioned one, which takes over its groups and settings.
 
 import { isUtf8 } from 'node:buffer'
-import { type Level, TENANTS_LEVEL } from '../../../base/level.ts'
+import { KEEPING_LEVEL, type Level, TENANTS_LEVEL } from '../../../base/level.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { KeyspaceShared } from '../../keys/keyspace-shared.ts'
@@ -16,8 +16,10 @@ import { settingsFor } from '../tenants/limits.ts'
 import { isConfigured, optionIn, QUEUE_GROUP } from './definition.ts'
 import { GROUPS_MAX, WORKERS } from './format.ts'
 import { givenKeepFinished } from './keeping.ts'
+import { mayHaveStringIds } from './legacy/string-figures.ts'
 import { hasEntries, staysPlain } from './partition-list.ts'
 import { GROUP_OPTIONS, groupFault, type QueueSettings, utf8Of } from './queue-settings.ts'
+import { idFiguresOf } from './table/figures.ts'
 
 /** Only commands can give a group these settings, and `configure` cannot. */
 const FOREIGN_SETTINGS = [
@@ -74,13 +76,23 @@ function obstacleIn(state: Keyspace, key: string, stream: Stream | null): string
   return null
 }
 
+/** Partitions cannot take ids over, since most of them are in other shards. */
+function idObstacle(state: Keyspace, key: string, stream: Stream | null): string | null {
+  if (state.shared.level < KEEPING_LEVEL) return null
+  const hasIds =
+    idFiguresOf(state, key).count > 0 || (mayHaveStringIds(state, key) ?? stream !== null)
+  return hasIds
+    ? 'remembers the ids and results of jobs, which partitions cannot take over. Wait until they expire, shorten their time with `slotcast ctl shorten-ids`'
+    : null
+}
+
 /** Why the queue must stay plain, or null. @param stream null: only its companions may exist */
 export function conversionFault(
   state: Keyspace,
   key: string,
   stream: Stream | null,
 ): ErrorReply | null {
-  const obstacle = obstacleIn(state, key, stream)
+  const obstacle = obstacleIn(state, key, stream) ?? idObstacle(state, key, stream)
   return obstacle === null ? null : staysPlain(`${utf8Of(key)} ${obstacle}, ${DELETE_IT}`)
 }
 
