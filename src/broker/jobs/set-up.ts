@@ -120,7 +120,9 @@ function inheritanceWarnings(inherited: QueueSettings): string[] {
     const isReset = (GROUP_OPTIONS as readonly string[]).includes(option)
     const why = isReset
       ? 'that is the latest value, and a worker that gave some value for this option is running'
-      : 'an earlier worker gave it'
+      : inherited[option] === NO_LIMIT
+        ? 'an earlier worker gave it, or the stream had another use before its first worker'
+        : 'an earlier worker gave it'
     const cure = `give this worker ${CLEARING[option] ?? 'a value of its own'}`
     const alone = isReset ? ', or start it when no such worker is running' : ''
     return `this worker inherits ${option} ${shown(option, inherited)} because ${why}. To clear that, ${cure}${alone}`

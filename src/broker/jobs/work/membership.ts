@@ -1,5 +1,6 @@
 // Makes a worker a member of the streams of one queue: joins them, and keeps its options announced until it leaves.
 
+import { KEEPING_LEVEL } from '../../../base/level.ts'
 import { isError } from '../../../machine/command.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
@@ -20,6 +21,8 @@ export class Membership {
   #cancelRejoin: Cancel | null = null
   /** Whether the streams were entered at SHARED_QUEUES_LEVEL, from which on they record what a worker gives. */
   #isRecorded = false
+  /** Whether they were entered at KEEPING_LEVEL, from which on a join suspends `keepFinished` beside a retention. */
+  #sparesRetention = false
   /** All partitions tell the same, and the worker's log needs it once. */
   readonly #warned = new Set<string>()
 
@@ -36,6 +39,7 @@ export class Membership {
     for (const link of links)
       this.#streams.set(link, this.#announcers.join(commands, link.key, open.group, open.settings))
     this.#isRecorded = commands.sharesQueues && !resumes
+    this.#sparesRetention = commands.ports.directory.map().level >= KEEPING_LEVEL
     this.followLevel()
   }
 
@@ -59,6 +63,10 @@ export class Membership {
 
   followLevel(): void {
     const { commands, open } = this.#host
+    if (!this.#sparesRetention && commands.ports.directory.map().level >= KEEPING_LEVEL) {
+      this.#sparesRetention = true
+      this.#isRecorded &&= open.settings.keepFinished === undefined
+    }
     if (this.#isRecorded || !commands.sharesQueues || this.#streams.size === 0) return
     this.#isRecorded = true
     const givesNothing = Object.values(open.settings).every(
@@ -68,6 +76,7 @@ export class Membership {
     this.#toRejoin = [...this.#streams.keys()].filter(
       ({ partition }) => partition === null || !givesNothing || open.group !== WORKERS,
     )
+    this.#cancelRejoin?.()
     this.#cancelRejoin = commands.after(0, () => this.#rejoinNext())
   }
 

@@ -3,7 +3,7 @@
 // Both work out a whole change first, and `applyChange` makes all of it or nothing. So no entry is deleted while a
 // group is still missing.
 
-import type { Level } from '../../../base/level.ts'
+import { KEEPING_LEVEL, type Level } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -29,7 +29,13 @@ import type { Stream } from '../stream.ts'
 import { MIN_ID } from '../stream-id.ts'
 import { configureDefaults } from '../tenants/configuring.ts'
 import { JOB_FIELDS, OPTION_BITS, WORKERS } from './format.ts'
-import { keepFinishedOf, limitsFor, maxLengthFor } from './keeping.ts'
+import {
+  hasOtherUse,
+  keepFinishedOf,
+  limitsBesideRetention,
+  limitsFor,
+  maxLengthFor,
+} from './keeping.ts'
 import {
   CONSUMER_TTL_MS,
   GROUP_OPTIONS,
@@ -54,6 +60,7 @@ const FIELDS = {
 const RENEWAL_MS_MAX: Ms = 3_500
 
 const KEEPS_NONE: Partial<Retention> = { maxLength: 0, policy: 'acked' }
+const KEEPS_ALL: Partial<Retention> = { maxLength: NO_LIMIT, policy: 'acked' }
 
 export const undecided = fail(
   'TRYAGAIN it is not known yet whether the worker that gave an option is still running',
@@ -199,6 +206,8 @@ export function configureQueue(
   if (isError(deleted)) return deleted
   for (const field of [...Object.keys(given), ...(kept === null ? [] : ['maxLength'])])
     queueStateOf(stream).pin(field)
+  if (settings.keepFinished !== undefined && step.at.level >= KEEPING_LEVEL)
+    queueStateOf(stream).forgetGiven(OPTION_BITS.keepFinished)
   if (timeoutMs !== undefined) queueStateOf(stream).storeTimeout(timeoutMs)
   if (tenants !== undefined) configureDefaults(step, tenants)
   return deleted
@@ -219,7 +228,8 @@ export function joinQueue(step: DeliveryStep, join: Join): Joined | ErrorReply {
   const deleted = applyChange(step, { groups, retention })
   if (isError(deleted)) return deleted
   const queue = queueStateOf(stream)
-  if (join.settings.keepFinished !== undefined && 'maxLength' in retention) queue.pin('maxLength')
+  const isChosen = join.settings.keepFinished !== undefined || retention === KEEPS_ALL
+  if (isChosen && 'maxLength' in retention) queue.pin('maxLength')
   queue.setOptions(join.group, { given: joining.given, timeout })
   return { deleted, inherited: joining.inherited, replaced: joining.replaced }
 }
@@ -301,6 +311,13 @@ class Joining {
     const { keepFinished } = settings
     const bit = OPTION_BITS.keepFinished
     const isPinned = queue?.isPinned('maxLength') === true
+    const maxAge = delivery?.retention.maxAge ?? NO_LIMIT
+    if (level >= KEEPING_LEVEL && maxAge !== NO_LIMIT) {
+      const given = this.starts ? keepFinished : undefined
+      const change = limitsBesideRetention(this.#stream, given, level)
+      if (change !== null && given !== undefined) this.given |= bit
+      return change ?? {}
+    }
     /** Null: nobody has told the stream to delete finished entries. */
     const kept =
       delivery?.retention.policy === 'acked' ? keepFinishedOf(delivery.retention, level) : null
@@ -309,7 +326,6 @@ class Joining {
       if (!this.starts && !isUnrecorded) return {}
       if (isPinned && kept !== null && kept !== keepFinished) this.replaced.keepFinished = kept
       this.given |= bit
-      const maxAge = delivery?.retention.maxAge ?? NO_LIMIT
       return { maxLength: maxLengthFor(keepFinished, maxAge, level), policy: 'acked' }
     }
     if (!this.starts) return {}
@@ -317,6 +333,12 @@ class Joining {
       const isOfWorker = !isPinned || queue.wasGiven(bit)
       if (kept && isOfWorker) this.inherited.keepFinished = kept
       return {}
+    }
+    if (level >= KEEPING_LEVEL) {
+      if (kept !== null || delivery?.hasLimit) return {}
+      if (!hasOtherUse(this.#stream, this.#join.group)) return KEEPS_NONE
+      this.inherited.keepFinished = NO_LIMIT
+      return KEEPS_ALL
     }
     this.isUndecided ||= Boolean(kept) && (doubtful & bit) !== 0
     return KEEPS_NONE

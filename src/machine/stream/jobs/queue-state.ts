@@ -120,6 +120,12 @@ export class QueueState {
     return [...this.#groups.values()].some(({ given }) => (given & bit) !== 0)
   }
 
+  /** Configuring the queue has replaced the value of the option with this bit. */
+  forgetGiven(bit: number): void {
+    for (const [name, options] of this.#groups)
+      if (options.given & bit) this.setOptions(name, { ...options, given: options.given & ~bit })
+  }
+
   timeoutOf(group: string): Ms {
     return this.#groups.get(group)?.timeout ?? this.timeout
   }
