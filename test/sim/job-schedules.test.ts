@@ -68,8 +68,8 @@ for (const method of ['remove', 'cancel'])
     assert.deepEqual(schedules(), [])
   })
 
-test('a user with only the rights of a producer adds a schedule, and nothing is logged as denied', () => {
-  const { site } = start('rights')
+test('a user with only the rights of a producer replaces a schedule, and nothing is logged as denied', () => {
+  const { site, schedules } = start('rights')
   site.redis('ACL SETUSER default resetkeys ~q ~q:* -@all +acl +xadd +xjob|partitions')
   site.pass(500)
   for (const more of [{}, { partitions: 8 }, { wasPartitioned: true }, { isBatch: true }])
@@ -77,6 +77,12 @@ test('a user with only the rights of a producer adds a schedule, and nothing is 
       assert.match(site.put([{ every, order }], more)[0].entry, /^later:/)
   assert.deepEqual(new RedisClient(site, site.at).ask('ACL LOG'), [])
   assert.match(site.call('get', NIGHTLY).text, /^NOPERM/)
+  site.redis('ACL SETUSER default +xjob|list')
+  site.pass(500)
+  assert.deepEqual(
+    schedules().map(({ order }) => order),
+    ['a'],
+  )
 })
 
 for (const [name, fault] of Object.entries({ kill, pause }))

@@ -282,7 +282,7 @@ class Adding {
     for (const each of jobs)
       if (each.job.every)
         all.push({ ...each, name: each.job.every.name, partition: partitionOf(each) })
-    return all.filter(schedule => this.#namesakes.mayRemove(schedule))
+    return all.length > 0 && this.#namesakes.mayRemove ? all : []
   }
 
   /** The last stored schedule of each name, since that one has replaced the others. */

@@ -54,6 +54,8 @@ export type JobPorts = Pick<BrokerPorts, 'self' | 'directory' | 'logger' | 'rand
   readonly clock: Clock
   readonly faults: Faults
   readonly forwarder: Forwarder
+  /** Stands for this node, when it acts on its own. */
+  readonly node: Omit<JobCaller, 'database'>
   readonly layouts: Map<string, KnownLayout>
   readonly forwardedWaits: Set<object>
   /** Reads in flight that search partitions for a job. */
@@ -151,9 +153,9 @@ export class JobCommands {
     return argv
   }
 
-  run(words: readonly Word[], done: Done<Reply>): Cancel {
+  run(words: readonly Word[], done: Done<Reply>, caller = this.caller): Cancel {
     const argv = this.argvOf(words)
-    return this.track(end => this.ports.forwarder.atLeader(this.caller, argv, end), done)
+    return this.track(end => this.ports.forwarder.atLeader(caller, argv, end), done)
   }
 
   /** A node that knows no leader of the map either may be cut off. Its caller should soon ask another. */
@@ -165,11 +167,22 @@ export class JobCommands {
 
   /** For a command that is safe to repeat. */
   persist(words: readonly Word[], done: Done<Reply>, since = this.ports.clock.monotonic()): void {
-    this.run(words, reply => {
+    this.#persist(this.caller, words, done, since)
+  }
+
+  /** Like `persist`, but it needs no right. It must do only what the caller's rights imply. */
+  persistAsNode(words: readonly Word[], done: Done<Reply>): void {
+    const { node, clock } = this.ports
+    this.#persist({ ...node, database: this.caller.database }, words, done, clock.monotonic())
+  }
+
+  #persist(caller: JobCaller, words: readonly Word[], done: Done<Reply>, since: Ms): void {
+    const take = (reply: Reply): void => {
       if (reply.kind === 'error' && isFailover(reply) && this.mayRetry(since))
-        this.after(RETRY_MS, () => this.persist(words, done, since))
+        this.after(RETRY_MS, () => this.#persist(caller, words, done, since))
       else done(reply)
-    })
+    }
+    this.run(words, take, caller)
   }
 
   /** Runs a command that may block. Without room it runs in its other form, and finding nothing takes a while. */

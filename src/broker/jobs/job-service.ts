@@ -96,11 +96,12 @@ export class JobService {
 
   /** @param node stands for this node, when it acts on its own */
   constructor(
-    ports: Omit<JobPorts, 'forwardedWaits' | 'layouts' | 'searching'>,
+    ports: Omit<JobPorts, 'forwardedWaits' | 'layouts' | 'searching' | 'node'>,
     node: Omit<JobCaller, 'database'>,
   ) {
     this.#ports = {
       ...ports,
+      node,
       forwardedWaits: new Set(),
       layouts: new Map(),
       searching: { count: 0 },

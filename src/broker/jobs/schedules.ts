@@ -78,11 +78,10 @@ export class Namesakes {
     this.#layout = layout
   }
 
-  /** A user who may only add jobs must still be able to add a schedule. */
-  mayRemove({ name, partition }: NewSchedule): boolean {
+  /** An XADD replaces a schedule, so the node removes namesakes for whoever may add to their partitions. */
+  get mayRemove(): boolean {
     const { ports, caller } = this.#commands
-    const home = this.#layout.keys[partition] as string
-    return ['GET', 'REMOVE'].every(action => ports.allows(caller, named(action, home, name)))
+    return this.#layout.keys.every(key => ports.allows(caller, ['XADD', key, '*', 'data', '']))
   }
 
   /** Fails if one of the schedules is new to its partition while another partition is down. It changes nothing. */
@@ -94,7 +93,7 @@ export class Namesakes {
     }
     const { name, partition } = schedule
     const get = (key: string, end: Done<Reply>): void =>
-      this.#commands.persist(named('GET', key, name), end)
+      this.#commands.persistAsNode(named('GET', key, name), end)
     // Any other error is left to the add, which can tell its cause.
     const next: Done<unknown> = outcome =>
       isDown(outcome) ? done(outcome as ErrorReply) : this.prepare(schedules, done, from + 1)
@@ -115,7 +114,7 @@ export class Namesakes {
       index !== schedule.partition && this.#known.has(schedule)
     const ask = (key: string, end: Done<Reply>, index: number): void => {
       const get = (take: Done<Reply>): void =>
-        commands.persist(named('GET', key, schedule.name), take)
+        commands.persistAsNode(named('GET', key, schedule.name), take)
       if (!mayPass(index)) get(end)
       else if (this.#down.has(index)) commands.soon(() => end(silent))
       else askBriefly(commands, get, end)
@@ -146,7 +145,7 @@ export class Namesakes {
       const { rule, dueAt } = namesake
       if (own?.rule !== rule || dueAt === 0 || dueAt === own.dueAt) add([], end)
       else
-        commands.persist(
+        commands.persistAsNode(
           named('REMOVE', home, name),
           onSuccess(end, () => add(['FIRST', String(dueAt)], end)),
         )
@@ -157,7 +156,7 @@ export class Namesakes {
         (key, next, i) =>
           i === partition || found[i] === null
             ? commands.soon(() => next(null))
-            : commands.persist(named('REMOVE', key, name), next),
+            : commands.persistAsNode(named('REMOVE', key, name), next),
         removed => add([], reply => end(isError(removed) ? removed : reply)),
       )
     const round = (count: number, last: Reply | null): void =>
