@@ -203,6 +203,12 @@ const Filter = z.strictObject({
     .describe('Only the jobs of this tenant. The empty name stands for those without one.'),
   idPrefix: z.string().optional().describe('Only the jobs whose `id` begins with this.'),
   errorContains: z.string().optional().describe('Only the jobs whose `error` contains this.'),
+  parked: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the job is delayed because it waits for a sleep, a signal or children. A removal leaves such jobs alone unless this is true. It needs cluster version 17.',
+    ),
 })
 
 export const JobsQuery = z.object({
@@ -249,7 +255,7 @@ export const Matching = z.strictObject({
   filter: Filter.extend({
     idPrefix: Filter.shape.idPrefix.unwrap().min(1).optional(),
     errorContains: Filter.shape.errorContains.unwrap().min(1).optional(),
-  }).describe('An empty one fits all jobs.'),
+  }).describe('An empty one fits all jobs, but removes no parked ones.'),
   after: z.string().optional(),
 })
 

@@ -2,6 +2,7 @@
 //
 // Each job gets a command of its own. That has the filter too, because the job may have changed since it was listed.
 
+import { KEEPING_LEVEL, type Level } from '../../base/level.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import type { JobState } from '../../machine/stream/jobs/format.ts'
@@ -37,14 +38,21 @@ export function matchFault({ action, state, group }: MatchRequest): ErrorReply |
   return groupWords(group).length > 0 ? removesForAll : null
 }
 
+/** Whoever clears what is scheduled does not mean the jobs that are half done, so a removal must ask for those. */
+function filterOf({ action, state, filter }: MatchRequest, level: Level): Filter {
+  const sparesParked = action === 'REMOVE' && state === 'delayed' && level >= KEEPING_LEVEL
+  return sparesParked ? { ...filter, parked: filter.parked ?? false } : filter
+}
+
 export function changeMatching(
   commands: JobCommands,
   layout: Layout,
   request: MatchRequest,
   done: Done<Matched>,
 ): void {
-  const { action, state, filter, group, pageToken } = request
+  const { action, state, group, pageToken } = request
   const { ports, caller } = commands
+  const filter = filterOf(request, ports.directory.map().level)
   const options = [...filterWords(filter), ...groupWords(group)]
   const { first, end } = streamsFor(layout, filter)
   let [count, rounds] = [0, 0]

@@ -61,6 +61,7 @@ export type ControlFlags = AccessFlags & {
   readonly tenant?: string
   readonly idPrefix?: string
   readonly error?: string
+  readonly parked?: boolean
   readonly maxRunning?: string
   readonly concurrency?: string
   readonly weight?: string

@@ -13,6 +13,8 @@ const FILTER: readonly Flag[] = [
     '--error <text>',
     'only the jobs whose last error contains this; `lease` finds crashes, and `timeout` time limits',
   ],
+  ['--parked', 'only the delayed jobs that wait for a sleep, a signal or children'],
+  ['--no-parked', 'only the jobs that are not parked; `remove-jobs` assumes this'],
 ]
 
 export const JOB_QUEUES_SECTION: Section = {

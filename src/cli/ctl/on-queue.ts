@@ -1,7 +1,7 @@
 // What the commands of `slotcast ctl` on one queue of jobs share: its name, its groups, its tenants and filters.
 
 import { isUtf8 } from 'node:buffer'
-import { type Level, TENANTS_LEVEL } from '../../base/level.ts'
+import { KEEPING_LEVEL, type Level, TENANTS_LEVEL } from '../../base/level.ts'
 import { ClusterServiceService } from '../../gen/slotcast/v1/cluster_service.ts'
 import type { JobFilter } from '../../gen/slotcast/v1/job.ts'
 import { AnyNode } from './any-node.ts'
@@ -52,15 +52,17 @@ export async function tenantOf(on: OnQueue): Promise<string | undefined> {
 
 /** @returns undefined: no flag sets a part of it */
 export async function filterOf(on: OnQueue): Promise<JobFilter | undefined> {
-  const { tenant, idPrefix, error } = on.flags
+  const { tenant, idPrefix, error, parked } = on.flags
   // An unset variable of a script must not make the filter fit all jobs.
   if (idPrefix === '' || error === '')
     refuse(`${error === '' ? '--error' : '--id-prefix'} must not be empty`)
-  if ((tenant ?? idPrefix ?? error) === undefined) return undefined
-  await requireVersion(on, TENANTS_LEVEL, 'a filter needs')
+  if ((tenant ?? idPrefix ?? error ?? parked) === undefined) return undefined
+  if (parked === undefined) await requireVersion(on, TENANTS_LEVEL, 'a filter needs')
+  else await requireVersion(on, KEEPING_LEVEL, '--parked and --no-parked need')
   return {
     tenant: tenant === undefined ? undefined : parseText(tenant),
     idPrefix: parseText(idPrefix ?? ''),
     errorContains: error ?? '',
+    parked,
   }
 }

@@ -142,7 +142,7 @@ function refuseUnknown(
 
 async function describeQueue({ flags, cluster, queue }: OnQueue): Promise<void> {
   if ((flags.group ?? WORKERS) !== WORKERS) refuse('--group needs a state, such as dead')
-  if ((flags.tenant ?? flags.idPrefix ?? flags.error) !== undefined)
+  if ((flags.tenant ?? flags.idPrefix ?? flags.error ?? flags.parked) !== undefined)
     refuse(
       `a filter needs a state, such as dead. \`${flags.invocation} tenants\` counts the jobs of each tenant`,
     )

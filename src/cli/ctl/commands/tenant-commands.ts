@@ -112,8 +112,9 @@ async function configureTenant(on: OnQueue, name: string): Promise<void> {
   show(flags, { tenant }, () => `${done} ${tenantWords(tenant)} in ${shownName(queue)}.`)
 }
 
-function filterWords({ tenant, idPrefix, errorContains }: JobFilter): string {
+function filterWords({ tenant, idPrefix, errorContains, parked }: JobFilter): string {
   const parts = [
+    parked !== undefined && (parked ? 'that are parked' : 'that are not parked'),
     tenant !== undefined &&
       (tenant === '' ? 'that have no tenant' : `whose tenant is ${shownName(tenant)}`),
     idPrefix && `whose id begins with ${shownName(idPrefix)}`,

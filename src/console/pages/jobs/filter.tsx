@@ -13,29 +13,43 @@ import { useStore } from '../../state/store.ts'
 import { short, shortName } from '../../text/bytes.ts'
 import { counted } from '../../text/format.ts'
 
-export type Filter = { tenant?: string; idPrefix?: string; errorContains?: string }
+export type Filter = {
+  tenant?: string
+  idPrefix?: string
+  errorContains?: string
+  parked?: boolean
+}
 
 /** @returns null: the address has none */
 export function useFilter(): Filter | null {
   const { parameters } = useStore(route)
   const [idPrefix, errorContains] = [parameters.get('prefix'), parameters.get('error')]
   const tenant = parameters.get('tenant') || (parameters.has('anonymous') ? '' : null)
+  const parked = parameters.get('parked')
   const filter = {
     ...(tenant !== null && { tenant }),
     ...(idPrefix && { idPrefix }),
     ...(errorContains && { errorContains }),
+    ...((parked === 'yes' || parked === 'no') && { parked: parked === 'yes' }),
   }
   return Object.keys(filter).length === 0 ? null : filter
 }
 
 /** An address has no empty values, so the jobs without a tenant have a parameter of their own. */
 export function parametersOf(filter: Filter | null): Record<string, string | null> {
-  const { tenant = null, idPrefix = null, errorContains = null } = filter ?? {}
-  return { tenant, anonymous: tenant === '' ? 'yes' : null, prefix: idPrefix, error: errorContains }
+  const { tenant = null, idPrefix = null, errorContains = null, parked } = filter ?? {}
+  return {
+    tenant,
+    anonymous: tenant === '' ? 'yes' : null,
+    prefix: idPrefix,
+    error: errorContains,
+    parked: parked === undefined ? null : parked ? 'yes' : 'no',
+  }
 }
 
-function wordsOf({ tenant, idPrefix, errorContains }: Filter): string {
+function wordsOf({ tenant, idPrefix, errorContains, parked }: Filter): string {
   return [
+    parked !== undefined && (parked ? 'that are parked' : 'that are not parked'),
     tenant === '' ? 'that have no tenant' : tenant && `whose tenant is ${shortName(tenant)}`,
     idPrefix && `whose id begins with ${shortName(idPrefix)}`,
     errorContains && `whose error contains “${short(errorContains)}”`,
@@ -54,7 +68,7 @@ export function TenantBox(): VNode {
   )
 }
 
-export function FilterBoxes(): VNode {
+export function FilterBoxes({ state }: { state: Listed }): VNode {
   const filter = useFilter()
   const tenantLabel = filter?.tenant === '' ? 'Without a tenant' : 'Tenant'
   return (
@@ -63,6 +77,17 @@ export function FilterBoxes(): VNode {
       <SearchBox label={tenantLabel} parameter="tenant" size={18} />
       <SearchBox label="Id begins with" parameter="prefix" size={18} />
       <SearchBox label="Error contains" parameter="error" size={18} />
+      {(state === 'delayed' || filter?.parked !== undefined) && (
+        <select
+          aria-label="Parked jobs"
+          value={parametersOf(filter)['parked'] ?? ''}
+          onChange={event => setParameters({ parked: event.currentTarget.value || null })}
+        >
+          <option value="">Parked or not</option>
+          <option value="yes">Only parked</option>
+          <option value="no">Not parked</option>
+        </select>
+      )}
       {filter !== null && (
         <button type="button" onClick={() => setParameters(parametersOf(null))}>
           Clear
@@ -107,6 +132,9 @@ const CHANGES = {
 function changeAll(id: keyof typeof CHANGES, { queue, state, group, filter }: Matching): Action {
   const { verb, done, fate } = CHANGES[id]
   const inGroup = group === 'workers' ? '' : ` of the group ${shortName(group)}`
+  const sparesParked =
+    id === 'removeMatchingJobs' && state === 'delayed' && filter.parked === undefined
+  const spared = sparesParked ? ' Parked jobs stay, from cluster version 17 on.' : ''
   async function* steps(): AsyncIterable<number> {
     for (let after: string | null = ''; after !== null;) {
       const body = { state: state as Job['state'], filter }
@@ -121,7 +149,7 @@ function changeAll(id: keyof typeof CHANGES, { queue, state, group, filter }: Ma
   }
   return {
     title: `${verb} the ${state} jobs that match`,
-    says: `All ${state} jobs${inGroup} ${wordsOf(filter)} ${fate}. That includes those on other pages of the list. Keep this page open until it tells the result.`,
+    says: `All ${state} jobs${inGroup} ${wordsOf(filter)} ${fate}. That includes those on other pages of the list.${spared} Keep this page open until it tells the result.`,
     verb: `${verb} them`,
     isDangerous: id === 'removeMatchingJobs',
     run: () => runSteps(done, steps()),

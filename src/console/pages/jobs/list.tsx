@@ -72,7 +72,7 @@ export function JobList({ queue, of, state, group = 'workers' }: Props): VNode {
   return (
     <>
       <div class="heading">
-        <FilterBoxes />
+        <FilterBoxes state={state} />
         {filter && <MatchingTools {...{ queue, state, group, filter }} may={of.may} />}
       </div>
       <Loaded of={page}>

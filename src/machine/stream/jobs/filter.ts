@@ -1,4 +1,4 @@
-// Chooses jobs by their tenant, their `id` and their last failure. All texts are latin1.
+// Chooses jobs by their tenant, their `id`, their last failure, and whether they are parked. All texts are latin1.
 
 import { fail } from '../../replies/reply.ts'
 import { type EntryFields, readNotes } from '../delivery/notes.ts'
@@ -13,9 +13,11 @@ export type JobFilter = {
   readonly tenant: string | null
   readonly prefix: string
   readonly error: string
+  /** Null: any. */
+  readonly parked: boolean | null
 }
 
-export const NO_FILTER: JobFilter = { tenant: null, prefix: '', error: '' }
+export const NO_FILTER: JobFilter = { tenant: null, prefix: '', error: '', parked: null }
 
 export const FILTER_BYTES_MAX = 1024
 export const longFilter = fail(
@@ -26,7 +28,8 @@ export function listedAs(job: FoundJob): Listed {
   return job.location === 'later' && job.notes?.has('@name') === true ? 'recurring' : job.state
 }
 
-export function fits({ tenant, prefix, error }: JobFilter, job: FoundJob): boolean {
+export function fits({ tenant, prefix, error, parked }: JobFilter, job: FoundJob): boolean {
+  if (parked !== null && parked !== (job.isParked === true)) return false
   const named = splitId(job.id)
   if (!named.id.startsWith(prefix) || !job.error.includes(error)) return false
   return tenant === null || tenant === (named.tenant || (job.fields ? tenantOf(job.fields) : ''))

@@ -39,6 +39,8 @@ export type FoundJob = Omit<JobRecord, 'rememberMs'> & {
   readonly group: string
   /** The notes of an entry in a companion stream. */
   readonly notes?: Notes
+  /** It is delayed because it waits for a sleep, a signal or children. */
+  readonly isParked?: boolean
 }
 
 type Standing = Partial<FoundJob> & { readonly state: JobState }
@@ -158,7 +160,9 @@ export class JobQueue {
       return { ...past, state: 'running', worker: owner.name, startedAt }
     }
     const dueAt = group.retryAtHere()
-    return dueAt > this.now ? { ...past, state: 'delayed', dueAt } : { ...past, state: 'waiting' }
+    if (dueAt <= this.now) return { ...past, state: 'waiting' }
+    const isParked = this.groupName === WORKERS && stream.queue?.journals?.hasParked(id) === true
+    return { ...past, state: 'delayed', dueAt, isParked }
   }
 
   /** @returns null: the entry belongs to another stream or group */

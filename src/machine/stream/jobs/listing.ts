@@ -1,5 +1,6 @@
 // Lists and counts the jobs of a queue by their state. A page ends at its bounds, so it may be empty and not the last.
 
+import { scheduleCountIn } from '../delivery/delaying.ts'
 import { figuresOf, lagCounter } from '../delivery/figures.ts'
 import { bytesOfWords, type EntryFields } from '../delivery/notes.ts'
 import { storyBytes } from '../delivery/story.ts'
@@ -29,6 +30,7 @@ import {
   type ListCursor,
 } from './list-cursor.ts'
 import { locationText } from './location-text.ts'
+import { ownLengthOf } from './own-counts.ts'
 import { recordKeyOf } from './record.ts'
 import { isKnown } from './records.ts'
 import { JobTable } from './table/job-table.ts'
@@ -124,7 +126,7 @@ export class JobPage {
       return after.location === 'done'
         ? this.#readTable(after.entryId)
         : (this.#scanRecords(Number(after.entryId.ms)) ?? this.#readTable(MIN_ID))
-    for (const location of candidatesOf(this.#queue, this.#listed, after)) {
+    for (const location of candidatesOf(this.#queue, this.#listed, this.#filter, after)) {
       const end = location.location === 'later' ? this.#ends.second : this.#ends.first
       if (compareIds(location.entryId, end) <= 0) this.#visitEntry(location)
       // The delayed entries follow the pending ones.
@@ -252,6 +254,7 @@ export class JobPage {
 function* candidatesOf(
   queue: JobQueue,
   listed: Listed,
+  filter: JobFilter,
   after: JobLocation,
 ): Generator<JobLocation> {
   const from = (location: JobLocation['location']): StreamId =>
@@ -261,7 +264,8 @@ function* candidatesOf(
     for (const entryId of queue.streamAt('later')?.delivery?.ends.recurringIds() ?? [])
       if (compareIds(entryId, from('later')) > 0) yield { location: 'later', entryId }
   } else if (after.location === 'queue') yield* pendingOf(queue, after.entryId)
-  if (listed === 'delayed') yield* entriesOf(queue, 'later', from('later'))
+  if (listed === 'delayed' && filter.parked !== true)
+    yield* entriesOf(queue, 'later', from('later'))
 }
 
 /** @param count about how many the caller takes */
@@ -295,14 +299,14 @@ export function countsOf(queue: JobQueue, lag?: number): Record<Listed, number> 
   const { state, key, group, now } = queue
   const stream = queue.streamAt('queue')
   const later = queue.streamAt('later')
-  const recurring = later?.delivery?.ends.recurringCount ?? 0
+  const recurring = scheduleCountIn(later, key)
   const backlogs = backlogCountOf(state, key, group)
   const counts = {
-    delayed: Math.max(0, (later?.length ?? 0) - recurring),
+    delayed: Math.max(0, ownLengthOf(state, key, later) - recurring),
     waiting: (stream?.length ?? 0) + backlogs,
     running: 0,
     done: stream?.queue?.doneCount ?? 0,
-    dead: queue.streamAt('dead')?.length ?? 0,
+    dead: ownLengthOf(state, key, queue.streamAt('dead')),
     recurring,
   }
   if (stream === null || group === null) return counts

@@ -25,7 +25,7 @@ const WITHOUT_FILTER: Partial<Record<OperationId, string>> = {
   retryMatchingJobs: 'put it into the filter in the body',
   removeMatchingJobs: 'put it into the filter in the body',
 }
-const FILTER_NAMES = ['tenant', 'idPrefix', 'errorContains']
+const FILTER_NAMES = ['tenant', 'idPrefix', 'errorContains', 'parked']
 
 /** Parameters that the schema does not have are ignored, except a filter. @throws HttpFault */
 export function queryOf({ query }: Operation, match: Match): unknown {

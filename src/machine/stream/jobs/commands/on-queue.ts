@@ -1,7 +1,7 @@
 // What the subcommands of XJOB share: the queue and the group that they name, and their filter.
 
 import { Argv } from '../../../../base/argv.ts'
-import { JOBS_LEVEL, type Level, TENANTS_LEVEL } from '../../../../base/level.ts'
+import { JOBS_LEVEL, KEEPING_LEVEL, type Level, TENANTS_LEVEL } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Wait } from '../../../../base/wait.ts'
 import { type ApplyContext, type CommandSpec, isError } from '../../../command.ts'
@@ -35,24 +35,33 @@ export type OnQueue = {
   readonly group?: string
   /** The words name a tenant, a filter or a condition, so builds below TENANTS_LEVEL have answered with this. */
   readonly former?: ErrorReply | undefined
+  readonly filter?: JobFilter
 }
 
 export function parseListed(argv: Argv, i: number): Listed | ErrorReply {
   return LISTED.find(state => argv.is(i, state.toUpperCase())) ?? badState
 }
 
-/** Reads `[TENANT name] [PREFIX text] [ERROR text] [GROUP name]` from word `first` on. Only GROUP has a fixed place. */
+/**
+ * Reads `[TENANT name] [PREFIX text] [ERROR text] [PARKED 0|1] [GROUP name]` from word `first` on. Only GROUP has a
+ * fixed place.
+ */
 export function parseFiltered(
   argv: Argv,
   first: number,
 ): (OnQueue & { readonly filter: JobFilter }) | ErrorReply {
-  const given: Partial<Record<keyof JobFilter, string>> = {}
+  const given: { -readonly [K in keyof JobFilter]?: JobFilter[K] } = {}
   let i = first
   for (; i + 1 < argv.count; i += 2) {
-    const name = (['tenant', 'prefix', 'error'] as const).find(each =>
+    const name = (['tenant', 'prefix', 'error', 'parked'] as const).find(each =>
       argv.is(i, each.toUpperCase()),
     )
     if (name === undefined || name in given) break
+    if (name === 'parked') {
+      if (!argv.is(i + 1, '0') && !argv.is(i + 1, '1')) return syntaxError
+      given.parked = argv.is(i + 1, '1')
+      continue
+    }
     if (name !== 'tenant' && argv.length(i + 1) > FILTER_BYTES_MAX) return longFilter
     const value = name === 'tenant' ? parseTenant(argv, i + 1) : argv.latin1(i + 1)
     if (isError(value)) return value
@@ -60,6 +69,12 @@ export function parseFiltered(
   }
   const on = parseOnQueue(argv, i)
   return isError(on) ? on : { ...on, filter: { ...NO_FILTER, ...given } }
+}
+
+/** The level that the filter from word `first` on needs, if it has any words. */
+export function levelOfFilter(argv: Argv, first: number): Level {
+  for (let i = first; i + 1 < argv.count; i += 2) if (argv.is(i, 'PARKED')) return KEEPING_LEVEL
+  return TENANTS_LEVEL
 }
 
 /** Reads the key, and `GROUP name` if those are the words from `i` on. */
@@ -84,10 +99,12 @@ export function onDeadLetters(argv: Argv): Argv | null {
 
 export function open(
   state: Keyspace,
-  { key, group = WORKERS, former }: OnQueue,
+  { key, group = WORKERS, former, filter }: OnQueue,
   at: ApplyContext,
 ): JobQueue | ErrorReply {
-  if (former !== undefined && (at.clusterLevel ?? at.level) < TENANTS_LEVEL) return former
+  const level = at.clusterLevel ?? at.level
+  if (former !== undefined && level < TENANTS_LEVEL) return former
+  if (typeof filter?.parked === 'boolean' && level < KEEPING_LEVEL) return syntaxError
   if (hasUnlistedPartitions(state, key, at)) return wrongType
   const queue = JobQueue.open(state, key, at.now, group)
   if (isError(queue) || group === WORKERS || queue.group !== null) return queue

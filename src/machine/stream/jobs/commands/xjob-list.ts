@@ -31,6 +31,7 @@ import { type NewestCursor, newestPage, parseNewestCursor } from '../newest-firs
 import { jobReply } from './job-reply.ts'
 import {
   badCursor,
+  levelOfFilter,
   type OnQueue,
   parseFiltered,
   parseListed,
@@ -66,7 +67,8 @@ function hasFlag(argv: Argv, flag: string): boolean {
 
 function levelOfList(argv: Argv): Level {
   const i = LIST_WORDS + Number(hasFlag(argv, 'NEWEST'))
-  if (argv.count > i && !argv.is(i, 'GROUP')) return TENANTS_LEVEL
+  if (argv.count > i && !argv.is(i, 'GROUP'))
+    return levelOfFilter(argv, i + Number(hasFlag(argv, 'SOFAR')))
   return argv.count > LIST_WORDS ? SHARED_QUEUES_LEVEL : JOBS_LEVEL
 }
 

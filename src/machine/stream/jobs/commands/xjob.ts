@@ -4,6 +4,7 @@ import type { Argv } from '../../../../base/argv.ts'
 import {
   JOBS_LEVEL,
   JOURNAL_LEVEL,
+  KEEPING_LEVEL,
   type Level,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
@@ -62,6 +63,7 @@ import { keepFinishedOf } from '../keeping.ts'
 import { stringFiguresOf } from '../legacy/string-figures.ts'
 import { countsOf } from '../listing.ts'
 import { LOCATION_BYTES_MAX, locationOf } from '../location-text.ts'
+import { ownLengthOf } from '../own-counts.ts'
 import { inspectStreamAt } from '../queue-keys.ts'
 import { recordKeyOf } from '../record.ts'
 import { inspectRecord, isIdTaken, readRecord } from '../records.ts'
@@ -71,6 +73,7 @@ import { storedTableOf } from '../table/forecasts.ts'
 import { tableKeyOf } from '../table/table-key.ts'
 import { jobReply } from './job-reply.ts'
 import {
+  levelOfFilter,
   NAMED_WORDS,
   type OnQueue,
   onDeadLetters,
@@ -129,7 +132,8 @@ function hasFence(argv: Argv): boolean {
 function levelOfNamed(argv: Argv): Level {
   const location = argv.is(3, 'ENTRY') ? parseLocation(argv, 4)?.location : undefined
   const namesTenant = hasTenant(argv) || tenantAt(location ?? '') !== null
-  if (namesTenant || hasCondition(argv) || hasFence(argv)) return TENANTS_LEVEL
+  if (hasCondition(argv)) return levelOfFilter(argv, namedWordsOf(argv) + 2)
+  if (namesTenant || hasFence(argv)) return TENANTS_LEVEL
   return argv.count > NAMED_WORDS ? SHARED_QUEUES_LEVEL : JOBS_LEVEL
 }
 
@@ -222,7 +226,9 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   for (const name of groups) at.room.item(name.length)
   const countsDead = (at.clusterLevel ?? at.level) >= SHARED_QUEUES_LEVEL
   const deadOf = (name: string): Reply =>
-    integer((JobQueue.open(state, key, now, name) as JobQueue).streamAt('dead')?.length ?? 0)
+    integer(
+      ownLengthOf(state, key, (JobQueue.open(state, key, now, name) as JobQueue).streamAt('dead')),
+    )
   return mapOf({
     ...Object.fromEntries(Object.entries(figures).map(([name, n]) => [name, integer(n ?? 0)])),
     groups: array(groups.map(name => nameReply(name))),
@@ -487,10 +493,17 @@ const TABLE_HELP = [
   '    List the tenants with their counts and limits. The first and last cursor is 0.',
 ]
 
+const PARKED_HELP = [
+  'LIST, REMOVE ... IF or RETRY ... IF ... PARKED <0 | 1>',
+  '    A further part of the filter: whether the job waits for a sleep, a signal or children.',
+]
+
 /** Scripts can ask for help, and must get the same on every replica. */
 function helpAt(level: Level): Reply {
   const definition = level < SHARED_QUEUES_LEVEL ? [] : DEFINITION_HELP
-  return helpReply('XJOB', [...HELP, ...definition, ...(level < TABLE_LEVEL ? [] : TABLE_HELP)])
+  const table = level < TABLE_LEVEL ? [] : TABLE_HELP
+  const parked = level < KEEPING_LEVEL ? [] : PARKED_HELP
+  return helpReply('XJOB', [...HELP, ...definition, ...table, ...parked])
 }
 
 export const xjob = container(
