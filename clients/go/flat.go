@@ -108,7 +108,7 @@ func setScalar(field reflect.Value, word string) bool {
 	case field.CanFloat():
 		number, err := strconv.ParseFloat(word, field.Type().Bits())
 		field.SetFloat(number)
-		return err == nil
+		return err == nil && !hasLongNumber([]byte(word))
 	}
 	field.SetBool(word == "true")
 	return word == "true" || word == "false"

@@ -114,7 +114,11 @@ func unmarshal(text []byte, value any) error {
 	if !utf8.Valid(text) {
 		return errors.New("not JSON: it is not UTF-8")
 	}
-	err := json.Unmarshal(text, value)
+	decode := json.Unmarshal
+	if hasLongNumber(text) && json.Valid(text) {
+		decode = unmarshalExactly
+	}
+	err := decode(text, value)
 	if err == nil {
 		return nil
 	}
