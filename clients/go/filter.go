@@ -18,10 +18,13 @@ type JobFilter struct {
 	IDPrefix string
 	// ErrorContains chooses the jobs whose Error contains this text. Upper and lower case differ.
 	ErrorContains string
+	// Parked chooses the jobs that are parked, or those that are not. If it is nil, both fit, except that
+	// [Queue.RemoveAll] leaves parked jobs alone. It needs cluster version 17.
+	Parked *bool
 }
 
 func (f JobFilter) wire() *pb.JobFilter {
-	return &pb.JobFilter{Tenant: f.Tenant, IdPrefix: f.IDPrefix, ErrorContains: f.ErrorContains}
+	return &pb.JobFilter{Tenant: f.Tenant, IdPrefix: f.IDPrefix, ErrorContains: f.ErrorContains, Parked: f.Parked}
 }
 
 // ListMatching iterates over the jobs in one state that fit the filter, as [Queue.List] does over all of them.
@@ -61,9 +64,13 @@ func (g *Group[T]) ListNewestMatching(ctx context.Context, state JobState, filte
 // RetryAll lets this group's dead or delayed jobs that fit the filter run now, as [Queue.RetryAll] does.
 func (g *Group[T]) RetryAll(ctx context.Context, state JobState, filter JobFilter) (int, error) {
 	request := &pb.JobServiceRetryMatchingRequest{Queue: g.queue.name, State: state.wire(), Filter: filter.wire(), Group: g.name}
+	superseded := 0
+	defer func() { g.warnOfSuperseded(ctx, superseded) }()
 	return g.changeAll(ctx, "RetryAll", state, &request.PageToken, func() (changedPage, error) {
 		page := &pb.JobServiceRetryMatchingResponse{}
-		return page, g.queue.call(ctx, "RetryMatching", request, page)
+		err := g.queue.call(ctx, "RetryMatching", request, page)
+		superseded += int(page.Superseded)
+		return page, err
 	})
 }
 

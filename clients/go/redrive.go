@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"math"
 
 	"slotcast/internal/pb"
@@ -40,39 +42,53 @@ func (g *Group[T]) RedriveN(ctx context.Context, n int) (done int, _ error) {
 		return g.redriveByCounts(ctx, parts, n)
 	}
 	isPlain := parts[0].suffix == ""
+	superseded := 0
+	defer func() { g.warnOfSuperseded(ctx, superseded) }()
 	for token := ""; done < n; {
-		count, next, err := g.redrivePage(ctx, isPlain, token, min(n-done, redrivePageCount))
+		page, err := g.redrivePage(ctx, isPlain, token, min(n-done, redrivePageCount))
+		superseded += int(page.Superseded)
 		// The queue may have no group yet, or a node may not have heard of the version.
 		if token == "" && (isPlain && isOutcome(err) || hasReason(err, "NOT_UPGRADED") && !errors.Is(err, ErrInDoubt)) {
 			return g.redriveByCounts(ctx, parts, n)
 		}
-		if done, token = done+count, next; token == "" {
+		if done, token = done+int(page.Count), page.NextPageToken; token == "" {
 			return done, err
 		}
 	}
 	return done, nil
 }
 
+func (g *Group[T]) warnOfSuperseded(ctx context.Context, count int) {
+	if count > 0 {
+		message := fmt.Sprintf("slotcast: %d dead jobs stay dead, because a newer job has taken their id", count)
+		slog.WarnContext(ctx, message, "queue", g.queue.name)
+	}
+}
+
 // redrivePage returns an empty token after the last page, or with an error.
 //
 // A call of JobService cannot be repeated: its count would be lost, and a page that begins a stream would take the jobs
 // that have died again. A plain queue needs only one command, which its mark carries through a failover.
-func (g *Group[T]) redrivePage(ctx context.Context, isPlain bool, token string, most int) (int, string, error) {
+func (g *Group[T]) redrivePage(
+	ctx context.Context, isPlain bool, token string, most int,
+) (*pb.JobServiceRedriveResponse, error) {
+	page := &pb.JobServiceRedriveResponse{}
 	if !isPlain {
-		var page pb.JobServiceRedriveResponse
 		request := &pb.JobServiceRedriveRequest{Queue: g.queue.name, Group: g.name, Count: uint32(most), PageToken: &token}
-		err := g.queue.call(ctx, "Redrive", request, &page)
-		return int(page.Count), page.NextPageToken, err
+		return page, g.queue.call(ctx, "Redrive", request, page)
 	}
 	reply, err := g.queue.client.write(ctx, "XGROUP", "REDRIVE", g.queue.name, g.name, "COUNT", most, "CURSOR", cmp.Or(token, "0"))
-	page := as[[]any](reply)
-	if len(page) != 2 {
-		return 0, "", err
+	parts := as[[]any](reply)
+	if len(parts) < 2 {
+		return page, err
 	}
-	if token = as[string](page[0]); token == "0" {
-		token = ""
+	if page.Count = uint32(as[int64](parts[1])); as[string](parts[0]) != "0" {
+		page.NextPageToken = as[string](parts[0])
 	}
-	return int(as[int64](page[1])), token, nil
+	if len(parts) > 2 {
+		page.Superseded = uint32(as[int64](parts[2]))
+	}
+	return page, nil
 }
 
 // redriveByCounts takes from each stream only as many as were dead in it, so that it leaves those that die again.

@@ -62,9 +62,15 @@ func cutValue(packed []byte) (value, rest []byte, ok bool) {
 }
 
 func fillPattern(pattern string, number uint32) string {
-	before, after, _ := strings.Cut(pattern, "*")
-	text := append(make([]byte, 0, 48), before...)
-	return string(append(strconv.AppendUint(text, uint64(number), 10), after...))
+	return string(appendFilled(make([]byte, 0, 48), pattern, number))
+}
+
+func appendFilled(text []byte, pattern string, number uint32) []byte {
+	before, after, hasStar := strings.Cut(pattern, "*")
+	if text = append(text, before...); hasStar {
+		text = strconv.AppendUint(text, uint64(number), 10)
+	}
+	return append(text, after...)
 }
 
 // filled takes the token or the entry of what was leased, which is a pattern in a series.
@@ -76,6 +82,16 @@ func (a *attempt) filled(text string) string {
 }
 
 func (a *attempt) entry() string { return a.filled(a.leased.Entry) }
+
+// entryAndKey makes the entry ID and the idempotency key with one allocation, since every job needs both.
+func (a *attempt) entryAndKey() (entry, key string) {
+	if a.leased.Series == nil {
+		return a.leased.Entry, a.leased.IdempotencyKey
+	}
+	text := appendFilled(make([]byte, 0, 128), a.leased.Entry, a.number)
+	both := string(appendFilled(text, a.leased.IdempotencyKey, a.number))
+	return both[:len(text)], both[len(text):]
+}
 
 func (a *attempt) data() []byte {
 	if a.leased.Series == nil {

@@ -27,7 +27,7 @@ const (
 
 // Signal sends a job the value that its call of [WaitFor] with the same name returns. It takes the job's id or its
 // entry ID. The job keeps a signal that comes before it waits, and it is safe to repeat the call. The value is sent as
-// JSON of up to 1 MiB, and nil is sent as true.
+// JSON of up to 1 MiB, and nil is sent as null.
 //
 // If the job is unknown or done, the error is a [*ReplyError] with the Reason NO_SUCH_JOB.
 func (q *Queue[T]) Signal(ctx context.Context, id, name string, value any) (SignalOutcome, error) {
@@ -50,11 +50,7 @@ func (t *Tenant[T]) Signal(ctx context.Context, id, name string, value any) (Sig
 	return SignalOutcome(response.Outcome), err
 }
 
-// signalValue makes nil true, so that a handler in any language can tell the signal from a timeout.
 func signalValue(value any) ([]byte, error) {
-	if value == nil {
-		value = true
-	}
 	text, err := marshalAtMost(value, resultBytesMax)
 	if err != nil {
 		return nil, invalid("the value of the signal: %w", err)

@@ -320,7 +320,7 @@ func TestTheRowsOfSignalsAndRemovals(t *testing.T) {
 	}
 	equal(t, tx.args, nil)
 	check(t, plain.SignalInTransaction(ctx, tx, "a", "go", nil))
-	equal(t, tx.args, []any{"q", "true", "a", nil, nil, `{"signal":"go"}`})
+	equal(t, tx.args, []any{"q", "null", "a", nil, nil, `{"signal":"go"}`})
 	check(t, parts.Tenant("acme").SignalInTransaction(ctx, tx, "b", "go", []int{1}))
 	equal(t, tx.args, []any{"p", "[1]", "b", nil, nil, `{"partitions":2,"signal":"go","tenant":"acme"}`})
 	check(t, plain.RemoveInTransaction(ctx, tx, "c"))

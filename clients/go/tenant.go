@@ -52,7 +52,7 @@ func (t *Tenant[T]) Wait(ctx context.Context, id string, result any) error {
 	if err := t.check(ctx); err != nil {
 		return err
 	}
-	return t.group.queue.wait(ctx, t.name, id, result)
+	return t.group.queue.wait(ctx, t.name, id, result, false)
 }
 
 // Retry lets a dead or delayed job of this tenant run now, as [Queue.Retry] does.

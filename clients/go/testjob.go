@@ -15,7 +15,7 @@ type testJob interface {
 func init() {
 	testjob.Prepare = func(job any) error { return job.(testJob).prepare() }
 	testjob.RecorderOf = func(job any) *testjob.Recorder { return job.(testJob).progressRecorder() }
-	testjob.Marshal, testjob.SignalValue = marshal, signalValue
+	testjob.Marshal, testjob.SignalValue, testjob.Unmarshal = marshal, signalValue, unmarshal
 }
 
 func (j *Job[T]) prepare() error {

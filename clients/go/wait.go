@@ -39,7 +39,7 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 	if _, err := queue.Add(ctx, data, &o); err != nil {
 		return err
 	}
-	if err := q.wait(ctx, o.Tenant, o.ID, result); err != nil {
+	if err := q.wait(ctx, o.Tenant, o.ID, result, result != nil); err != nil {
 		return fmt.Errorf("job %s: %w", o.ID, err)
 	}
 	return nil
@@ -50,10 +50,10 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 //
 // If the context has no deadline, Wait goes on for as long as it takes, unless no node answers for about 10 seconds.
 func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
-	return q.wait(ctx, "", id, result)
+	return q.wait(ctx, "", id, result, false)
 }
 
-func (q *Queue[T]) wait(ctx context.Context, tenant, id string, result any) error {
+func (q *Queue[T]) wait(ctx context.Context, tenant, id string, result any, needsResult bool) error {
 	if err := cmp.Or(q.err, checkResult(result)); err != nil {
 		return err
 	}
@@ -66,6 +66,8 @@ func (q *Queue[T]) wait(ctx context.Context, tenant, id string, result any) erro
 		case job.State != pb.JobState_JOB_STATE_DONE:
 		case job.Error != "":
 			return fmt.Errorf("%w: %s", ErrResultDropped, job.Error)
+		case needsResult && job.DiscardsResult:
+			return fmt.Errorf("%w: a job with this id was added earlier without KeepResult", ErrResultDropped)
 		case result == nil || len(job.Result) == 0:
 			return nil
 		default:

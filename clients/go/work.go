@@ -38,6 +38,9 @@ type Job[T any] struct {
 	Queue string
 	// Tenant is the tenant that the job was added with, if any.
 	Tenant string
+	// IdempotencyKey is a text that no other job has, and that is the same in every attempt. Pass it to a service that
+	// must act only once for this job.
+	IdempotencyKey string
 
 	attempt  *attempt          // nil if a test has made the job
 	recorder *testjob.Recorder // nil unless package slotcasttest has made it
@@ -174,10 +177,10 @@ func Work[T any](
 		return data, nil
 	}
 	w.handle = func(ctx context.Context, a *attempt, data any) error {
-		entry := a.entry()
+		entry, key := a.entryAndKey()
 		return handler(ctx, Job[T]{
 			Data: *data.(*T), ID: a.idOr(entry), EntryID: entry, Delivery: int(a.leased.Delivery),
-			Queue: byName[a.leased.Queue].name, Tenant: a.leased.Tenant, attempt: a,
+			Queue: byName[a.leased.Queue].name, Tenant: a.leased.Tenant, IdempotencyKey: key, attempt: a,
 		})
 	}
 	return w.run(ctx)

@@ -5,7 +5,7 @@ package slotcasttest
 
 import (
 	"cmp"
-	"encoding/json"
+	"crypto/rand"
 	"testing"
 
 	"slotcast"
@@ -24,6 +24,8 @@ type JobOptions struct {
 	Delivery int
 	// Tenant is the job's tenant. By default it has none.
 	Tenant string
+	// IdempotencyKey is the job's idempotency key. The default is a random text.
+	IdempotencyKey string
 
 	// Steps has the results of steps that count as recorded by an earlier attempt, by name. Any other step runs its
 	// function.
@@ -49,6 +51,7 @@ func NewJob[T any](t testing.TB, data T, options *JobOptions) slotcast.Job[T] {
 	job := slotcast.Job[T]{
 		Data: data, ID: cmp.Or(o.ID, entryID), EntryID: entryID,
 		Queue: cmp.Or(o.Queue, "test"), Delivery: cmp.Or(o.Delivery, 1), Tenant: o.Tenant,
+		IdempotencyKey: cmp.Or(o.IdempotencyKey, rand.Text()),
 	}
 	if err := testjob.Prepare(&job); err != nil {
 		t.Fatalf("slotcasttest.NewJob: %v", err)
@@ -70,7 +73,7 @@ func Progress[P, T any](t testing.TB, job slotcast.Job[T]) []P {
 	texts := recorder.All()
 	values := make([]P, len(texts))
 	for i, text := range texts {
-		if err := json.Unmarshal(text, &values[i]); err != nil {
+		if err := testjob.Unmarshal(text, &values[i]); err != nil {
 			t.Fatalf("slotcasttest.Progress: cannot read %s: %v", text, err)
 		}
 	}

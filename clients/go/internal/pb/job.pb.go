@@ -144,9 +144,11 @@ type Job struct {
 	// The cells of its journal, oldest first. Only Get returns them, and a job that is done has none.
 	Cells []*JobCell `protobuf:"bytes,22,rep,name=cells,proto3" json:"cells,omitempty"`
 	// Set for a child, as long as its entry exists.
-	Parent        *JobParent `protobuf:"bytes,23,opt,name=parent,proto3" json:"parent,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Parent *JobParent `protobuf:"bytes,23,opt,name=parent,proto3" json:"parent,omitempty"`
+	// The job was added without `keep_result`, so it has no result even when it is done.
+	DiscardsResult bool `protobuf:"varint,24,opt,name=discards_result,json=discardsResult,proto3" json:"discards_result,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Job) Reset() {
@@ -340,6 +342,13 @@ func (x *Job) GetParent() *JobParent {
 	return nil
 }
 
+func (x *Job) GetDiscardsResult() bool {
+	if x != nil {
+		return x.DiscardsResult
+	}
+	return false
+}
+
 // A step, a sleep, a signal or a set of children.
 type JobCell struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -347,9 +356,9 @@ type JobCell struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// `step`, `sleep`, `signal` or `children`.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	// `waiting` or `done`. A signal may also have `timeout`, and children may have `failed`.
+	// `waiting` or `done`. A signal may also have `timeout`, and a step or children may have `failed`.
 	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	// The step's result or the signal's value as JSON. Unset if it has none, or more than 1 KiB.
+	// The step's result or error, or the signal's value, as JSON. Unset if it has none, or more than 1 KiB.
 	Value []byte `protobuf:"bytes,4,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	// The size of that value.
 	ValueBytes uint32 `protobuf:"varint,5,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"`
@@ -937,6 +946,9 @@ type JobFilter struct {
 	IdPrefix string `protobuf:"bytes,2,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"`
 	// The reason of the job's last failure contains this.
 	ErrorContains string `protobuf:"bytes,3,opt,name=error_contains,json=errorContains,proto3" json:"error_contains,omitempty"`
+	// Whether the job is parked. If unset, any job fits, except that RemoveMatching leaves parked jobs alone. It needs
+	// cluster version 17.
+	Parked        *bool `protobuf:"varint,4,opt,name=parked,proto3,oneof" json:"parked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -990,6 +1002,13 @@ func (x *JobFilter) GetErrorContains() string {
 		return x.ErrorContains
 	}
 	return ""
+}
+
+func (x *JobFilter) GetParked() bool {
+	if x != nil && x.Parked != nil {
+		return *x.Parked
+	}
+	return false
 }
 
 // A job to add.
@@ -1679,7 +1698,7 @@ var File_slotcast_v1_job_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xb1\x06\n" +
+	"\x15slotcast/v1/job.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x1aslotcast/v1/delivery.proto\x1a\x18slotcast/v1/stream.proto\"\xda\x06\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05entry\x18\x02 \x01(\tR\x05entry\x12+\n" +
@@ -1707,7 +1726,8 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\x06tenant\x18\x14 \x01(\tR\x06tenant\x12\x1b\n" +
 	"\twaits_for\x18\x15 \x01(\tR\bwaitsFor\x12*\n" +
 	"\x05cells\x18\x16 \x03(\v2\x14.slotcast.v1.JobCellR\x05cells\x12.\n" +
-	"\x06parent\x18\x17 \x01(\v2\x16.slotcast.v1.JobParentR\x06parentB\a\n" +
+	"\x06parent\x18\x17 \x01(\v2\x16.slotcast.v1.JobParentR\x06parent\x12'\n" +
+	"\x0fdiscards_result\x18\x18 \x01(\bR\x0ediscardsResultB\a\n" +
 	"\x05_data\"\xf1\x02\n" +
 	"\aJobCell\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1755,12 +1775,14 @@ const file_slotcast_v1_job_proto_rawDesc = "" +
 	"\bschedule\x18\x03 \x01(\tH\x00R\bschedule\x12\x1b\n" +
 	"\x06tenant\x18\x04 \x01(\tH\x01R\x06tenant\x88\x01\x01B\x04\n" +
 	"\x02byB\t\n" +
-	"\a_tenant\"w\n" +
+	"\a_tenant\"\x9f\x01\n" +
 	"\tJobFilter\x12\x1b\n" +
 	"\x06tenant\x18\x01 \x01(\tH\x00R\x06tenant\x88\x01\x01\x12\x1b\n" +
 	"\tid_prefix\x18\x02 \x01(\tR\bidPrefix\x12%\n" +
-	"\x0eerror_contains\x18\x03 \x01(\tR\rerrorContainsB\t\n" +
-	"\a_tenant\"\xd0\x03\n" +
+	"\x0eerror_contains\x18\x03 \x01(\tR\rerrorContains\x12\x1b\n" +
+	"\x06parked\x18\x04 \x01(\bH\x01R\x06parked\x88\x01\x01B\t\n" +
+	"\a_tenantB\t\n" +
+	"\a_parked\"\xd0\x03\n" +
 	"\x06NewJob\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +

@@ -1555,6 +1555,8 @@ type JobServiceRetryMatchingResponse struct {
 	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// Empty after the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// How many jobs stay dead, because a newer job has taken their `id`.
+	Superseded    uint32 `protobuf:"varint,3,opt,name=superseded,proto3" json:"superseded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1601,6 +1603,13 @@ func (x *JobServiceRetryMatchingResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *JobServiceRetryMatchingResponse) GetSuperseded() uint32 {
+	if x != nil {
+		return x.Superseded
+	}
+	return 0
 }
 
 // Request message for JobService.RemoveMatching.
@@ -2133,6 +2142,8 @@ type JobServiceRedriveResponse struct {
 	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// Empty after the last page, and if the request had no `page_token`. A page may have a `count` of 0.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// How many jobs stay dead, because a newer job has taken their `id`.
+	Superseded    uint32 `protobuf:"varint,3,opt,name=superseded,proto3" json:"superseded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2179,6 +2190,13 @@ func (x *JobServiceRedriveResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *JobServiceRedriveResponse) GetSuperseded() uint32 {
+	if x != nil {
+		return x.Superseded
+	}
+	return 0
 }
 
 // Request message for JobService.Seek.
@@ -2605,10 +2623,13 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x06filter\x18\x03 \x01(\v2\x16.slotcast.v1.JobFilterR\x06filter\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\tR\x05group\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x05 \x01(\tR\tpageToken\"_\n" +
+	"page_token\x18\x05 \x01(\tR\tpageToken\"\x7f\n" +
 	"\x1fJobServiceRetryMatchingResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc9\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n" +
+	"\n" +
+	"superseded\x18\x03 \x01(\rR\n" +
+	"superseded\"\xc9\x01\n" +
 	"\x1fJobServiceRemoveMatchingRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x15.slotcast.v1.JobStateR\x05state\x12.\n" +
@@ -2652,10 +2673,13 @@ const file_slotcast_v1_job_service_proto_rawDesc = "" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x12\"\n" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n" +
-	"\v_page_token\"Y\n" +
+	"\v_page_token\"y\n" +
 	"\x19JobServiceRedriveResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"s\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1e\n" +
+	"\n" +
+	"superseded\x18\x03 \x01(\rR\n" +
+	"superseded\"s\n" +
 	"\x15JobServiceSeekRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12.\n" +

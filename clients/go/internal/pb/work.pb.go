@@ -170,9 +170,12 @@ type WorkOpen struct {
 	// With `takes_series`: a series may also have jobs with an `id` or a time limit.
 	TakesFullSeries bool `protobuf:"varint,13,opt,name=takes_full_series,json=takesFullSeries,proto3" json:"takes_full_series,omitempty"`
 	// The worker can send `cells`. Without this it gets no job that has a journal.
-	TakesCells    bool `protobuf:"varint,14,opt,name=takes_cells,json=takesCells,proto3" json:"takes_cells,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TakesCells bool `protobuf:"varint,14,opt,name=takes_cells,json=takesCells,proto3" json:"takes_cells,omitempty"`
+	// With `takes_cells`: the worker reports the errors of steps, and can read `thrown`. Without this it gets no job that
+	// has a recorded error, and the node neither orders its answers nor lets a wait stand while steps run.
+	TakesStepErrors bool `protobuf:"varint,15,opt,name=takes_step_errors,json=takesStepErrors,proto3" json:"takes_step_errors,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WorkOpen) Reset() {
@@ -299,6 +302,13 @@ func (x *WorkOpen) GetTakesFullSeries() bool {
 func (x *WorkOpen) GetTakesCells() bool {
 	if x != nil {
 		return x.TakesCells
+	}
+	return false
+}
+
+func (x *WorkOpen) GetTakesStepErrors() bool {
+	if x != nil {
+		return x.TakesStepErrors
 	}
 	return false
 }
@@ -494,7 +504,10 @@ type JobOutcome struct {
 	//	*JobOutcome_Parked
 	Outcome isJobOutcome_Outcome `protobuf_oneof:"outcome"`
 	// With `failed` or `rejected`: the handler's error. The node cuts it to size, and drops it below cluster version 15.
-	Failure       *JobFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
+	Failure *JobFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
+	// The names of the steps and sets of children whose errors have ended the attempt: the handler has thrown them, or
+	// has made them the cause of what it has thrown. The node forgets those errors, so the next attempt is a real retry.
+	Rethrown      []string `protobuf:"bytes,9,rep,name=rethrown,proto3" json:"rethrown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -604,6 +617,13 @@ func (x *JobOutcome) GetFailure() *JobFailure {
 	return nil
 }
 
+func (x *JobOutcome) GetRethrown() []string {
+	if x != nil {
+		return x.Rethrown
+	}
+	return nil
+}
+
 type isJobOutcome_Outcome interface {
 	isJobOutcome_Outcome()
 }
@@ -635,7 +655,7 @@ type JobOutcome_Released struct {
 }
 
 type JobOutcome_Parked struct {
-	// A request has got the answer `park`. Send this however the handler has ended.
+	// A request has got the answer `park`, and no error of a step or of children has ended the handler.
 	Parked *ParkedJob `protobuf:"bytes,8,opt,name=parked,proto3,oneof"`
 }
 
@@ -670,7 +690,7 @@ type JobServiceWorkResponse struct {
 	Partitions []uint32 `protobuf:"varint,7,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
 	// A short form of `confirmed`. It only names jobs that the worker has reported in `done`.
 	ConfirmedSeries []*TokenSeries `protobuf:"bytes,8,rep,name=confirmed_series,json=confirmedSeries,proto3" json:"confirmed_series,omitempty"`
-	// The answers to `cells`, in any order.
+	// The answers to `cells`. The calls of a handler must end in the order of their answers.
 	Cells []*CellAnswer `protobuf:"bytes,9,rep,name=cells,proto3" json:"cells,omitempty"`
 	// Set in the first frame for a worker that `takes_cells`. An older node does not set it, and would never answer.
 	ServesCells   bool `protobuf:"varint,10,opt,name=serves_cells,json=servesCells,proto3" json:"serves_cells,omitempty"`
@@ -810,9 +830,11 @@ type LeasedJob struct {
 	// See `series`.
 	First uint32 `protobuf:"varint,11,opt,name=first,proto3" json:"first,omitempty"`
 	// The tenant that it was added with, if any. Such a job is never in a series.
-	Tenant        string `protobuf:"bytes,12,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Tenant string `protobuf:"bytes,12,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// A text that no other job has, and that is the same in every attempt. In a series, replace its `*` as in `token`.
+	IdempotencyKey string `protobuf:"bytes,13,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LeasedJob) Reset() {
@@ -929,6 +951,13 @@ func (x *LeasedJob) GetTenant() string {
 	return ""
 }
 
+func (x *LeasedJob) GetIdempotencyKey() string {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return ""
+}
+
 // Tells the worker to stop a handler.
 type JobCancellation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1002,7 +1031,18 @@ type CellRequest struct {
 	//	*CellRequest_Sleep
 	//	*CellRequest_Signal
 	//	*CellRequest_Children
-	Kind          isCellRequest_Kind `protobuf_oneof:"kind"`
+	Kind isCellRequest_Kind `protobuf_oneof:"kind"`
+	// With `step`, in place of a `result`: the function has thrown. The answer is `empty` once it is this call's turn, and
+	// the handler then gets the error. Nothing is stored until the error comes in `caught`.
+	Failed bool `protobuf:"varint,9,opt,name=failed,proto3" json:"failed,omitempty"`
+	// In the first request of a call: the errors that the handler has got since it began its previous call. It has gone
+	// on past them, so the node stores them before it answers.
+	Caught []*CaughtError `protobuf:"bytes,10,rep,name=caught,proto3" json:"caught,omitempty"`
+	// The calls of the steps inside whose functions this call is made, outermost first.
+	Within []uint32 `protobuf:"varint,11,rep,packed,name=within,proto3" json:"within,omitempty"`
+	// The name of the last call that has ended while this one was open, if any. Only calls with the same `within` count.
+	// A node that has taken over the attempt learns the order of the calls from this.
+	Previous      string `protobuf:"bytes,12,opt,name=previous,proto3" json:"previous,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1110,12 +1150,40 @@ func (x *CellRequest) GetChildren() *NewChildren {
 	return nil
 }
 
+func (x *CellRequest) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
+func (x *CellRequest) GetCaught() []*CaughtError {
+	if x != nil {
+		return x.Caught
+	}
+	return nil
+}
+
+func (x *CellRequest) GetWithin() []uint32 {
+	if x != nil {
+		return x.Within
+	}
+	return nil
+}
+
+func (x *CellRequest) GetPrevious() string {
+	if x != nil {
+		return x.Previous
+	}
+	return ""
+}
+
 type isCellRequest_Kind interface {
 	isCellRequest_Kind()
 }
 
 type CellRequest_Step struct {
-	// Asks whether the step has a result. The answer is `value`, or `empty` if its function must run.
+	// Asks whether the step has ended. The answer is `value`, `thrown`, or `empty` if its function must run.
 	Step bool `protobuf:"varint,4,opt,name=step,proto3,oneof"`
 }
 
@@ -1150,6 +1218,71 @@ func (*CellRequest_Signal) isCellRequest_Kind() {}
 
 func (*CellRequest_Children) isCellRequest_Kind() {}
 
+// An error of a step or of a set of children that the handler has gone on past. It needs cluster version 17.
+type CaughtError struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cell's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// For a step, a JSON object of at most 64 KiB with the texts `type` and `message`, and whatever else the library
+	// needs to make the error again. Empty for children.
+	Error []byte `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	// As `CellRequest.previous`, at the time when the call ended.
+	Previous      string `protobuf:"bytes,3,opt,name=previous,proto3" json:"previous,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CaughtError) Reset() {
+	*x = CaughtError{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CaughtError) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CaughtError) ProtoMessage() {}
+
+func (x *CaughtError) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CaughtError.ProtoReflect.Descriptor instead.
+func (*CaughtError) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CaughtError) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CaughtError) GetError() []byte {
+	if x != nil {
+		return x.Error
+	}
+	return nil
+}
+
+func (x *CaughtError) GetPrevious() string {
+	if x != nil {
+		return x.Previous
+	}
+	return ""
+}
+
 // A wait for a signal.
 type SignalWait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1161,7 +1294,7 @@ type SignalWait struct {
 
 func (x *SignalWait) Reset() {
 	*x = SignalWait{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[10]
+	mi := &file_slotcast_v1_work_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1173,7 +1306,7 @@ func (x *SignalWait) String() string {
 func (*SignalWait) ProtoMessage() {}
 
 func (x *SignalWait) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[10]
+	mi := &file_slotcast_v1_work_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1186,7 +1319,7 @@ func (x *SignalWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalWait.ProtoReflect.Descriptor instead.
 func (*SignalWait) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{10}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SignalWait) GetTimeout() *durationpb.Duration {
@@ -1207,14 +1340,16 @@ type NewChildren struct {
 	// Children that have not ended this long after the first request are removed. If unset, there is no limit.
 	Timeout *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// As in Configure.
-	Partitions    *uint32 `protobuf:"varint,4,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
+	Partitions *uint32 `protobuf:"varint,4,opt,name=partitions,proto3,oneof" json:"partitions,omitempty"`
+	// As in Add.
+	Remember      *durationpb.Duration `protobuf:"bytes,5,opt,name=remember,proto3" json:"remember,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NewChildren) Reset() {
 	*x = NewChildren{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	mi := &file_slotcast_v1_work_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1361,7 @@ func (x *NewChildren) String() string {
 func (*NewChildren) ProtoMessage() {}
 
 func (x *NewChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	mi := &file_slotcast_v1_work_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1374,7 @@ func (x *NewChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewChildren.ProtoReflect.Descriptor instead.
 func (*NewChildren) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{11}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NewChildren) GetQueue() string {
@@ -1270,6 +1405,13 @@ func (x *NewChildren) GetPartitions() uint32 {
 	return 0
 }
 
+func (x *NewChildren) GetRemember() *durationpb.Duration {
+	if x != nil {
+		return x.Remember
+	}
+	return nil
+}
+
 // The answer to a CellRequest.
 type CellAnswer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1286,16 +1428,20 @@ type CellAnswer struct {
 	//	*CellAnswer_Park
 	//	*CellAnswer_Children
 	//	*CellAnswer_Error
+	//	*CellAnswer_Thrown
 	Answer isCellAnswer_Answer `protobuf_oneof:"answer"`
 	// With `error`: another attempt would fail too, so reject the job unless the handler catches the error.
-	Permanent     bool `protobuf:"varint,8,opt,name=permanent,proto3" json:"permanent,omitempty"`
+	Permanent bool `protobuf:"varint,8,opt,name=permanent,proto3" json:"permanent,omitempty"`
+	// With `error`: the handler would not get this error in every run, so it must not go on past it. Its later calls get
+	// the same error, and the attempt ends with it even if the handler catches it.
+	EndsAttempt   bool `protobuf:"varint,10,opt,name=ends_attempt,json=endsAttempt,proto3" json:"ends_attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CellAnswer) Reset() {
 	*x = CellAnswer{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[12]
+	mi := &file_slotcast_v1_work_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1453,7 @@ func (x *CellAnswer) String() string {
 func (*CellAnswer) ProtoMessage() {}
 
 func (x *CellAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[12]
+	mi := &file_slotcast_v1_work_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1466,7 @@ func (x *CellAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CellAnswer.ProtoReflect.Descriptor instead.
 func (*CellAnswer) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{12}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CellAnswer) GetToken() string {
@@ -1389,9 +1535,25 @@ func (x *CellAnswer) GetError() *Error {
 	return nil
 }
 
+func (x *CellAnswer) GetThrown() []byte {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Thrown); ok {
+			return x.Thrown
+		}
+	}
+	return nil
+}
+
 func (x *CellAnswer) GetPermanent() bool {
 	if x != nil {
 		return x.Permanent
+	}
+	return false
+}
+
+func (x *CellAnswer) GetEndsAttempt() bool {
+	if x != nil {
+		return x.EndsAttempt
 	}
 	return false
 }
@@ -1425,6 +1587,11 @@ type CellAnswer_Error struct {
 	Error *Error `protobuf:"bytes,7,opt,name=error,proto3,oneof"`
 }
 
+type CellAnswer_Thrown struct {
+	// The step has thrown in an earlier run, and the handler gets that error again. This is its `CaughtError.error`.
+	Thrown []byte `protobuf:"bytes,9,opt,name=thrown,proto3,oneof"`
+}
+
 func (*CellAnswer_Value) isCellAnswer_Answer() {}
 
 func (*CellAnswer_Empty) isCellAnswer_Answer() {}
@@ -1434,6 +1601,8 @@ func (*CellAnswer_Park) isCellAnswer_Answer() {}
 func (*CellAnswer_Children) isCellAnswer_Answer() {}
 
 func (*CellAnswer_Error) isCellAnswer_Answer() {}
+
+func (*CellAnswer_Thrown) isCellAnswer_Answer() {}
 
 // A part of the outcomes of one call's children, in the order of the request.
 type ChildOutcomes struct {
@@ -1452,7 +1621,7 @@ type ChildOutcomes struct {
 
 func (x *ChildOutcomes) Reset() {
 	*x = ChildOutcomes{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[13]
+	mi := &file_slotcast_v1_work_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1464,7 +1633,7 @@ func (x *ChildOutcomes) String() string {
 func (*ChildOutcomes) ProtoMessage() {}
 
 func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[13]
+	mi := &file_slotcast_v1_work_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1477,7 +1646,7 @@ func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildOutcomes.ProtoReflect.Descriptor instead.
 func (*ChildOutcomes) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{13}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ChildOutcomes) GetFirst() uint32 {
@@ -1525,7 +1694,7 @@ type ChildOutcome struct {
 
 func (x *ChildOutcome) Reset() {
 	*x = ChildOutcome{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[14]
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1706,7 @@ func (x *ChildOutcome) String() string {
 func (*ChildOutcome) ProtoMessage() {}
 
 func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[14]
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1719,7 @@ func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildOutcome.ProtoReflect.Descriptor instead.
 func (*ChildOutcome) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{14}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ChildOutcome) GetState() string {
@@ -1585,14 +1754,18 @@ func (x *ChildOutcome) GetId() string {
 type ParkedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The names of the cells that have got the answer `park`.
-	Cells         []string `protobuf:"bytes,1,rep,name=cells,proto3" json:"cells,omitempty"`
+	Cells []string `protobuf:"bytes,1,rep,name=cells,proto3" json:"cells,omitempty"`
+	// As in CellRequest, for the errors that no request has carried.
+	Caught []*CaughtError `protobuf:"bytes,2,rep,name=caught,proto3" json:"caught,omitempty"`
+	// A step has ended after the first answer `park`, so its branch could not go on. The job runs again at once.
+	RunsAgain     bool `protobuf:"varint,3,opt,name=runs_again,json=runsAgain,proto3" json:"runs_again,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ParkedJob) Reset() {
 	*x = ParkedJob{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	mi := &file_slotcast_v1_work_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +1777,7 @@ func (x *ParkedJob) String() string {
 func (*ParkedJob) ProtoMessage() {}
 
 func (x *ParkedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	mi := &file_slotcast_v1_work_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +1790,7 @@ func (x *ParkedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParkedJob.ProtoReflect.Descriptor instead.
 func (*ParkedJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ParkedJob) GetCells() []string {
@@ -1625,6 +1798,20 @@ func (x *ParkedJob) GetCells() []string {
 		return x.Cells
 	}
 	return nil
+}
+
+func (x *ParkedJob) GetCaught() []*CaughtError {
+	if x != nil {
+		return x.Caught
+	}
+	return nil
+}
+
+func (x *ParkedJob) GetRunsAgain() bool {
+	if x != nil {
+		return x.RunsAgain
+	}
+	return false
 }
 
 var File_slotcast_v1_work_proto protoreflect.FileDescriptor
@@ -1640,7 +1827,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x05drain\x18\x05 \x01(\bR\x05drain\x12/\n" +
 	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\x12,\n" +
 	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\x12.\n" +
-	"\x05cells\x18\b \x03(\v2\x18.slotcast.v1.CellRequestR\x05cells\"\xc1\x03\n" +
+	"\x05cells\x18\b \x03(\v2\x18.slotcast.v1.CellRequestR\x05cells\"\xed\x03\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -1659,7 +1846,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\ftakes_series\x18\f \x01(\bR\vtakesSeries\x12*\n" +
 	"\x11takes_full_series\x18\r \x01(\bR\x0ftakesFullSeries\x12\x1f\n" +
 	"\vtakes_cells\x18\x0e \x01(\bR\n" +
-	"takesCells\"S\n" +
+	"takesCells\x12*\n" +
+	"\x11takes_step_errors\x18\x0f \x01(\bR\x0ftakesStepErrors\"S\n" +
 	"\vTokenSeries\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\rR\x05first\x12\x14\n" +
@@ -1669,7 +1857,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\aelapsed\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xdc\x02\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xf8\x02\n" +
 	"\n" +
 	"JobOutcome\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
@@ -1679,7 +1867,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\brejected\x18\x05 \x01(\tH\x00R\brejected\x127\n" +
 	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleased\x120\n" +
 	"\x06parked\x18\b \x01(\v2\x16.slotcast.v1.ParkedJobH\x00R\x06parked\x126\n" +
-	"\afailure\x18\a \x01(\v2\x17.slotcast.v1.JobFailureH\x01R\afailure\x88\x01\x01B\t\n" +
+	"\afailure\x18\a \x01(\v2\x17.slotcast.v1.JobFailureH\x01R\afailure\x88\x01\x01\x12\x1a\n" +
+	"\brethrown\x18\t \x03(\tR\brethrownB\t\n" +
 	"\aoutcomeB\n" +
 	"\n" +
 	"\b_failure\"\xb6\x03\n" +
@@ -1696,7 +1885,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\x12-\n" +
 	"\x05cells\x18\t \x03(\v2\x17.slotcast.v1.CellAnswerR\x05cells\x12!\n" +
 	"\fserves_cells\x18\n" +
-	" \x01(\bR\vservesCells\"\xf0\x02\n" +
+	" \x01(\bR\vservesCells\"\x99\x03\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
@@ -1711,10 +1900,11 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x06series\x18\n" +
 	" \x01(\v2\x19.slotcast.v1.PackedFieldsR\x06series\x12\x14\n" +
 	"\x05first\x18\v \x01(\rR\x05first\x12\x16\n" +
-	"\x06tenant\x18\f \x01(\tR\x06tenant\"?\n" +
+	"\x06tenant\x18\f \x01(\tR\x06tenant\x12'\n" +
+	"\x0fidempotency_key\x18\r \x01(\tR\x0eidempotencyKey\"?\n" +
 	"\x0fJobCancellation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xa1\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x9f\x03\n" +
 	"\vCellRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
 	"\x04call\x18\x02 \x01(\rR\x04call\x12\x12\n" +
@@ -1723,19 +1913,29 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x06result\x18\x05 \x01(\fH\x00R\x06result\x121\n" +
 	"\x05sleep\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\x05sleep\x121\n" +
 	"\x06signal\x18\a \x01(\v2\x17.slotcast.v1.SignalWaitH\x00R\x06signal\x126\n" +
-	"\bchildren\x18\b \x01(\v2\x18.slotcast.v1.NewChildrenH\x00R\bchildrenB\x06\n" +
-	"\x04kind\"A\n" +
+	"\bchildren\x18\b \x01(\v2\x18.slotcast.v1.NewChildrenH\x00R\bchildren\x12\x16\n" +
+	"\x06failed\x18\t \x01(\bR\x06failed\x120\n" +
+	"\x06caught\x18\n" +
+	" \x03(\v2\x18.slotcast.v1.CaughtErrorR\x06caught\x12\x16\n" +
+	"\x06within\x18\v \x03(\rR\x06within\x12\x1a\n" +
+	"\bprevious\x18\f \x01(\tR\bpreviousB\x06\n" +
+	"\x04kind\"S\n" +
+	"\vCaughtError\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05error\x18\x02 \x01(\fR\x05error\x12\x1a\n" +
+	"\bprevious\x18\x03 \x01(\tR\bprevious\"A\n" +
 	"\n" +
 	"SignalWait\x123\n" +
-	"\atimeout\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xb5\x01\n" +
+	"\atimeout\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xec\x01\n" +
 	"\vNewChildren\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x13.slotcast.v1.NewJobR\x04jobs\x123\n" +
 	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12#\n" +
 	"\n" +
 	"partitions\x18\x04 \x01(\rH\x00R\n" +
-	"partitions\x88\x01\x01B\r\n" +
-	"\v_partitions\"\x8a\x02\n" +
+	"partitions\x88\x01\x01\x125\n" +
+	"\bremember\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\brememberB\r\n" +
+	"\v_partitions\"\xc7\x02\n" +
 	"\n" +
 	"CellAnswer\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
@@ -1744,8 +1944,11 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x05empty\x18\x04 \x01(\bH\x00R\x05empty\x12\x14\n" +
 	"\x04park\x18\x05 \x01(\bH\x00R\x04park\x128\n" +
 	"\bchildren\x18\x06 \x01(\v2\x1a.slotcast.v1.ChildOutcomesH\x00R\bchildren\x12*\n" +
-	"\x05error\x18\a \x01(\v2\x12.slotcast.v1.ErrorH\x00R\x05error\x12\x1c\n" +
-	"\tpermanent\x18\b \x01(\bR\tpermanentB\b\n" +
+	"\x05error\x18\a \x01(\v2\x12.slotcast.v1.ErrorH\x00R\x05error\x12\x18\n" +
+	"\x06thrown\x18\t \x01(\fH\x00R\x06thrown\x12\x1c\n" +
+	"\tpermanent\x18\b \x01(\bR\tpermanent\x12!\n" +
+	"\fends_attempt\x18\n" +
+	" \x01(\bR\vendsAttemptB\b\n" +
 	"\x06answer\"\x8a\x01\n" +
 	"\rChildOutcomes\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x125\n" +
@@ -1756,9 +1959,12 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\fR\x06result\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x0e\n" +
-	"\x02id\x18\x04 \x01(\tR\x02id\"!\n" +
+	"\x02id\x18\x04 \x01(\tR\x02id\"r\n" +
 	"\tParkedJob\x12\x14\n" +
-	"\x05cells\x18\x01 \x03(\tR\x05cellsb\x06proto3"
+	"\x05cells\x18\x01 \x03(\tR\x05cells\x120\n" +
+	"\x06caught\x18\x02 \x03(\v2\x18.slotcast.v1.CaughtErrorR\x06caught\x12\x1d\n" +
+	"\n" +
+	"runs_again\x18\x03 \x01(\bR\trunsAgainb\x06proto3"
 
 var (
 	file_slotcast_v1_work_proto_rawDescOnce sync.Once
@@ -1772,7 +1978,7 @@ func file_slotcast_v1_work_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_work_proto_rawDescData
 }
 
-var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkRequest)(nil),  // 0: slotcast.v1.JobServiceWorkRequest
 	(*WorkOpen)(nil),               // 1: slotcast.v1.WorkOpen
@@ -1784,19 +1990,20 @@ var file_slotcast_v1_work_proto_goTypes = []any{
 	(*LeasedJob)(nil),              // 7: slotcast.v1.LeasedJob
 	(*JobCancellation)(nil),        // 8: slotcast.v1.JobCancellation
 	(*CellRequest)(nil),            // 9: slotcast.v1.CellRequest
-	(*SignalWait)(nil),             // 10: slotcast.v1.SignalWait
-	(*NewChildren)(nil),            // 11: slotcast.v1.NewChildren
-	(*CellAnswer)(nil),             // 12: slotcast.v1.CellAnswer
-	(*ChildOutcomes)(nil),          // 13: slotcast.v1.ChildOutcomes
-	(*ChildOutcome)(nil),           // 14: slotcast.v1.ChildOutcome
-	(*ParkedJob)(nil),              // 15: slotcast.v1.ParkedJob
-	(*QueueSettings)(nil),          // 16: slotcast.v1.QueueSettings
-	(*durationpb.Duration)(nil),    // 17: google.protobuf.Duration
-	(*JobFailure)(nil),             // 18: slotcast.v1.JobFailure
-	(*Field)(nil),                  // 19: slotcast.v1.Field
-	(*PackedFields)(nil),           // 20: slotcast.v1.PackedFields
-	(*NewJob)(nil),                 // 21: slotcast.v1.NewJob
-	(*Error)(nil),                  // 22: slotcast.v1.Error
+	(*CaughtError)(nil),            // 10: slotcast.v1.CaughtError
+	(*SignalWait)(nil),             // 11: slotcast.v1.SignalWait
+	(*NewChildren)(nil),            // 12: slotcast.v1.NewChildren
+	(*CellAnswer)(nil),             // 13: slotcast.v1.CellAnswer
+	(*ChildOutcomes)(nil),          // 14: slotcast.v1.ChildOutcomes
+	(*ChildOutcome)(nil),           // 15: slotcast.v1.ChildOutcome
+	(*ParkedJob)(nil),              // 16: slotcast.v1.ParkedJob
+	(*QueueSettings)(nil),          // 17: slotcast.v1.QueueSettings
+	(*durationpb.Duration)(nil),    // 18: google.protobuf.Duration
+	(*JobFailure)(nil),             // 19: slotcast.v1.JobFailure
+	(*Field)(nil),                  // 20: slotcast.v1.Field
+	(*PackedFields)(nil),           // 21: slotcast.v1.PackedFields
+	(*NewJob)(nil),                 // 22: slotcast.v1.NewJob
+	(*Error)(nil),                  // 23: slotcast.v1.Error
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
 	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
@@ -1805,33 +2012,36 @@ var file_slotcast_v1_work_proto_depIdxs = []int32{
 	3,  // 3: slotcast.v1.JobServiceWorkRequest.started:type_name -> slotcast.v1.JobStart
 	2,  // 4: slotcast.v1.JobServiceWorkRequest.done:type_name -> slotcast.v1.TokenSeries
 	9,  // 5: slotcast.v1.JobServiceWorkRequest.cells:type_name -> slotcast.v1.CellRequest
-	16, // 6: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
-	17, // 7: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
-	17, // 8: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	15, // 9: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
-	18, // 10: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
+	17, // 6: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
+	18, // 7: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
+	18, // 8: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
+	16, // 9: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
+	19, // 10: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
 	8,  // 11: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
 	7,  // 12: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	17, // 13: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	18, // 13: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
 	2,  // 14: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
-	12, // 15: slotcast.v1.JobServiceWorkResponse.cells:type_name -> slotcast.v1.CellAnswer
-	19, // 16: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	17, // 17: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
-	20, // 18: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
-	17, // 19: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
-	10, // 20: slotcast.v1.CellRequest.signal:type_name -> slotcast.v1.SignalWait
-	11, // 21: slotcast.v1.CellRequest.children:type_name -> slotcast.v1.NewChildren
-	17, // 22: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
-	21, // 23: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
-	17, // 24: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
-	13, // 25: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
-	22, // 26: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
-	14, // 27: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	13, // 15: slotcast.v1.JobServiceWorkResponse.cells:type_name -> slotcast.v1.CellAnswer
+	20, // 16: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	18, // 17: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	21, // 18: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
+	18, // 19: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
+	11, // 20: slotcast.v1.CellRequest.signal:type_name -> slotcast.v1.SignalWait
+	12, // 21: slotcast.v1.CellRequest.children:type_name -> slotcast.v1.NewChildren
+	10, // 22: slotcast.v1.CellRequest.caught:type_name -> slotcast.v1.CaughtError
+	18, // 23: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
+	22, // 24: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
+	18, // 25: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
+	18, // 26: slotcast.v1.NewChildren.remember:type_name -> google.protobuf.Duration
+	14, // 27: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
+	23, // 28: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
+	15, // 29: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
+	10, // 30: slotcast.v1.ParkedJob.caught:type_name -> slotcast.v1.CaughtError
+	31, // [31:31] is the sub-list for method output_type
+	31, // [31:31] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }
@@ -1857,13 +2067,14 @@ func file_slotcast_v1_work_proto_init() {
 		(*CellRequest_Signal)(nil),
 		(*CellRequest_Children)(nil),
 	}
-	file_slotcast_v1_work_proto_msgTypes[11].OneofWrappers = []any{}
-	file_slotcast_v1_work_proto_msgTypes[12].OneofWrappers = []any{
+	file_slotcast_v1_work_proto_msgTypes[12].OneofWrappers = []any{}
+	file_slotcast_v1_work_proto_msgTypes[13].OneofWrappers = []any{
 		(*CellAnswer_Value)(nil),
 		(*CellAnswer_Empty)(nil),
 		(*CellAnswer_Park)(nil),
 		(*CellAnswer_Children)(nil),
 		(*CellAnswer_Error)(nil),
+		(*CellAnswer_Thrown)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1873,7 +2084,7 @@ func file_slotcast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_work_proto_rawDesc), len(file_slotcast_v1_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

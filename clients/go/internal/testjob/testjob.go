@@ -16,7 +16,10 @@ var (
 )
 
 // Package slotcast also sets these, so that the values of a test become JSON as real ones do.
-var Marshal, SignalValue func(value any) ([]byte, error)
+var (
+	Marshal, SignalValue func(value any) ([]byte, error)
+	Unmarshal            func(text []byte, pointer any) error
+)
 
 // Recorder keeps the progress that a handler reports, from any goroutine, and has its journal.
 type Recorder struct {

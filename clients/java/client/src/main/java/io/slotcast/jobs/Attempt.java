@@ -140,6 +140,13 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   @Override
+  public String idempotencyKey() {
+    String key = job.getIdempotencyKey();
+    if (key.isEmpty()) throw new IllegalStateException("the node has sent no idempotency key: upgrade all nodes first");
+    return filled(key);
+  }
+
+  @Override
   public String queue() {
     return job.getQueue();
   }

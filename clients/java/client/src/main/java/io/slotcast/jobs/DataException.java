@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 public final class DataException extends SlotcastException {
   private static final long serialVersionUID = 1;
 
-  DataException(String text, @Nullable Throwable cause) {
+  /** Creates the exception, as a test job does. */
+  public DataException(String text, @Nullable Throwable cause) {
     super(text, cause);
   }
 }

@@ -29,6 +29,14 @@ public interface Job<T> {
    */
   String entryId();
 
+  /**
+   * Returns a text that no other job has, and that is the same in every attempt. Pass it to a service that must act
+   * only once for this job.
+   */
+  default String idempotencyKey() {
+    throw new UnsupportedOperationException(getClass().getName() + " has no idempotency key: use TestJob in tests");
+  }
+
   /** Returns the name of the job's queue. */
   String queue();
 
@@ -86,7 +94,7 @@ public interface Job<T> {
    * Runs a function as a named step, records its result with the job, and returns that result.
    *
    * <pre>{@code
-   * String receipt = job.step("charge", String.class, () -> charge(job.data(), job.id()));
+   * String receipt = job.step("charge", String.class, () -> charge(job.data(), job.idempotencyKey()));
    * }</pre>
    *
    * <p>If an earlier attempt has recorded the step, the call returns that result without running the function. You

@@ -18,7 +18,10 @@ public final class JobException extends SlotcastException {
     DEAD,
     /** The job was never added, was removed or trimmed from its stream, or has been forgotten. */
     UNKNOWN,
-    /** The job is done, but its result was too large, was not JSON, or could not be stored for lack of memory. */
+    /**
+     * The job is done, but its result was too large, was not JSON, or could not be stored for lack of memory. For
+     * {@code run}, its id may also have been added earlier without {@code keepResult}.
+     */
     DROPPED,
     /** The caller has stopped waiting. The job is not cancelled, and may still run. */
     TIMEOUT

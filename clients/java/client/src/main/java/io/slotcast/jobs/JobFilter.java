@@ -44,6 +44,15 @@ public final class JobFilter {
       return this;
     }
 
+    /**
+     * Selects the jobs that are parked, or those that are not. Without this both fit, except that {@code removeAll}
+     * leaves parked jobs alone. It needs cluster version 17.
+     */
+    public Builder parked(boolean isParked) {
+      filter.setParked(isParked);
+      return this;
+    }
+
     /** Returns the filter. You can go on using the builder afterwards. */
     public JobFilter build() {
       return new JobFilter(filter.build());

@@ -5,6 +5,7 @@ package io.slotcast.jobs;
 import io.slotcast.UnavailableException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Command;
+import io.slotcast.internal.Log;
 import io.slotcast.internal.Safety;
 import java.util.List;
 import java.util.Objects;
@@ -39,6 +40,7 @@ import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
  * @param <T> the type of the jobs' data
  */
 public final class JobGroup<T> {
+  private static final Log LOG = new Log(JobQueue.class);
   static final String WORKERS = "workers";
   private static final int PAGE_DEFAULT = 100;
   private static final int PAGE_MAX = 1000;
@@ -117,9 +119,15 @@ public final class JobGroup<T> {
   public long retryAll(JobState state, JobFilter filter) {
     var request = JobServiceRetryMatchingRequest.newBuilder().setQueue(queue.name()).setGroup(name);
     request.setStateValue(state.ordinal() + 1).setFilter(checked(filter));
-    return paged("", JobServiceRetryMatchingResponse::getNextPageToken, token ->
-            queue.call(JobServiceGrpc.getRetryMatchingMethod(), request.setPageToken(token).build(), Safety.ONCE))
-        .mapToLong(JobServiceRetryMatchingResponse::getCount).sum();
+    var pages = paged("", JobServiceRetryMatchingResponse::getNextPageToken, token ->
+        queue.call(JobServiceGrpc.getRetryMatchingMethod(), request.setPageToken(token).build(), Safety.ONCE)).toList();
+    warnOfSuperseded(pages.stream().mapToLong(JobServiceRetryMatchingResponse::getSuperseded).sum());
+    return pages.stream().mapToLong(JobServiceRetryMatchingResponse::getCount).sum();
+  }
+
+  private void warnOfSuperseded(long count) {
+    if (count == 0) return;
+    LOG.warn("{} dead jobs of {} stay dead, because a newer job has taken their id", count, queue.name());
   }
 
   /** Deletes the group's jobs in one state that fit the filter, and returns their number. */
@@ -157,14 +165,17 @@ public final class JobGroup<T> {
     if (!queue.jobs.hasVersion(15)) return redriveWithoutPages(count);
     var request = JobServiceRedriveRequest.newBuilder().setQueue(queue.name()).setGroup(name);
     int done = 0;
+    long superseded = 0;
     for (String token = ""; done < count; ) {
       request.setPageToken(token).setCount(Math.min(count - done, PAGE_MAX));
       // A repeated page would begin its next partition anew, and so take jobs that have died again.
       var page = queue.call(JobServiceGrpc.getRedriveMethod(), request.build(), Safety.ONCE);
       done += page.getCount();
+      superseded += page.getSuperseded();
       token = page.getNextPageToken();
       if (token.isEmpty()) break;
     }
+    warnOfSuperseded(superseded);
     return done;
   }
 

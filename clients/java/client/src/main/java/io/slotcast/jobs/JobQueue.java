@@ -151,7 +151,7 @@ public final class JobQueue<T> {
 
   /** Writes a signal without a value into the outbox. The job's handler gets the value {@code true}. */
   public void signalInTransaction(Connection connection, String id, String name) throws SQLException {
-    signalInTransaction(connection, id, name, null);
+    signalInTransaction(connection, id, name, true);
   }
 
   /**
@@ -281,6 +281,7 @@ public final class JobQueue<T> {
       request.setRemember(Values.wire(Duration.ofNanos(nanos).plusMinutes(1)));
     }
     var wait = new Wait<R>(resultType, nanos);
+    wait.needsResult = !isVoid(resultType);
     Supplier<JobOuterClass.NewJob> encoded = () -> encode(data, new AddOptions(job.build()));
     CompletableFuture<?> entry = isAsync
         ? jobs.adder.addAsync(request.build(), data, encoded)
@@ -535,7 +536,7 @@ public final class JobQueue<T> {
 
   /** Sends a signal without a value to a job. The job's handler gets the value {@code true}. */
   public SignalOutcome signal(String id, String name) {
-    return signal(id, name, null);
+    return signal(id, name, true);
   }
 
   /**
@@ -546,7 +547,7 @@ public final class JobQueue<T> {
    * }</pre>
    *
    * <p>A signal that comes before its wait is kept, and the call is safe to repeat. If the value is null, the handler
-   * gets {@code true}.
+   * gets null.
    *
    * @throws io.slotcast.ReplyException with the reason {@code NO_SUCH_JOB} if the job is unknown or done
    */
@@ -561,7 +562,7 @@ public final class JobQueue<T> {
 
   /** Sends a signal without a value to a job that {@link #addOne} or {@link #addMany} has returned. */
   public SignalOutcome signal(AddedJob job, String name) {
-    return signal(job, name, null);
+    return signal(job, name, true);
   }
 
   /** Sends a signal to a job that {@link #addOne} or {@link #addMany} has returned. */
@@ -732,6 +733,7 @@ public final class JobQueue<T> {
     private final CompletableFuture<@Nullable R> result = new CompletableFuture<>();
     private final JavaType type;
     private final long endsAt;
+    private boolean needsResult;
 
     Wait(Class<R> type, long nanos) {
       this.type = jobs.json.typeOf(type);
@@ -770,6 +772,8 @@ public final class JobQueue<T> {
       if (job.state() != JobState.DONE) {
         if (endsAt - System.nanoTime() > 0) next(by);
         else throw new JobException(JobException.Why.TIMEOUT, id, "is not done in time, but " + job.state());
+      } else if (needsResult && response.getJob().getDiscardsResult()) {
+        throw new JobException(JobException.Why.DROPPED, id, "is done, but was added earlier without keepResult");
       } else if (job.error().isEmpty()) {
         R value = json.isEmpty() ? null : jobs.json.<R>read("the result", json, type);
         if (value == null && !isVoid(type.getRawClass())) {

@@ -55,9 +55,8 @@ final class Json {
     return write(what, value, exact, JacksonNeeds.of(type));
   }
 
-  /** A signal without a value is sent as true, so that a handler in any language can tell it from a timeout. */
   ByteString writeSignal(@Nullable Object value, int bytesMax) {
-    return value == null ? NO_SIGNAL_VALUE : write("the value of the signal", value, bytesMax);
+    return write("the value of the signal", value, bytesMax);
   }
 
   <V> @Nullable V readSignal(String name, ByteString value, JavaType type) {

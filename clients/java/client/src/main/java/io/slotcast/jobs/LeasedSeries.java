@@ -61,7 +61,7 @@ final class LeasedSeries {
     return bounds;
   }
 
-  /** Makes the token or the entry of one job. */
+  /** Makes the token, the entry or the idempotency key of one job. */
   static String fill(String pattern, int number) {
     int star = pattern.indexOf('*');
     return pattern.substring(0, star) + number + pattern.substring(star + 1);

@@ -4,6 +4,7 @@ package io.slotcast.testing;
 
 import io.slotcast.jobs.ChildOutcome;
 import io.slotcast.jobs.Children;
+import io.slotcast.jobs.DataException;
 import io.slotcast.jobs.Job;
 import io.slotcast.jobs.StepFunction;
 import java.lang.reflect.Type;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +45,7 @@ public final class TestJob<T> implements Job<T> {
   private final TestJournal journal = new TestJournal();
   private volatile @Nullable String id;
   private volatile String entryId = "1-0";
+  private volatile String idempotencyKey = UUID.randomUUID().toString();
   private volatile String queue = "test";
   private volatile String group = Job.super.group();
   private volatile String tenant = "";
@@ -67,6 +70,12 @@ public final class TestJob<T> implements Job<T> {
   /** Sets the job's entry ID. The default is {@code 1-0}. */
   public TestJob<T> withEntryId(String entryId) {
     this.entryId = named(entryId, "the entry ID");
+    return this;
+  }
+
+  /** Sets the job's idempotency key. The default is a random text. */
+  public TestJob<T> withIdempotencyKey(String key) {
+    idempotencyKey = named(key, "the idempotency key");
     return this;
   }
 
@@ -103,12 +112,12 @@ public final class TestJob<T> implements Job<T> {
 
   /** Gives the job a signal without a value. The handler gets the value {@code true}. */
   public TestJob<T> withSignal(String name) {
-    return withSignal(name, null);
+    return withSignal(name, true);
   }
 
   /** Gives the job a signal, whose value the handler gets from {@code waitFor} with this name. */
   public TestJob<T> withSignal(String name, @Nullable Object value) {
-    journal.signals.put(named(name, "the name of the signal"), Objects.requireNonNullElse(value, true));
+    journal.signals.put(named(name, "the name of the signal"), value);
     return this;
   }
 
@@ -196,6 +205,11 @@ public final class TestJob<T> implements Job<T> {
   }
 
   @Override
+  public String idempotencyKey() {
+    return idempotencyKey;
+  }
+
+  @Override
   public String queue() {
     return queue;
   }
@@ -239,17 +253,21 @@ public final class TestJob<T> implements Job<T> {
 
   @Override
   public boolean waitFor(String name, Duration timeout) {
-    return waitFor(name, Object.class, timeout).isPresent();
+    return journal.hasSignal(name, Objects.requireNonNull(timeout, "timeout"));
   }
 
   @Override
   public <V> V waitFor(String name, Type type) {
-    return journal.<V>waitFor(name, null).orElseThrow();
+    journal.hasSignal(name, null);
+    return journal.signal(name);
   }
 
   @Override
   public <V> Optional<V> waitFor(String name, Type type, Duration timeout) {
-    return journal.waitFor(name, Objects.requireNonNull(timeout, "timeout"));
+    if (!waitFor(name, timeout)) return Optional.empty();
+    V value = journal.signal(name);
+    if (value == null) throw new DataException("the value of the signal " + name + " is null", null);
+    return Optional.of(value);
   }
 
   @Override

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The journal of a {@link TestJob}. Any thread may use it. */
 final class TestJournal {
-  final Map<String, Object> signals = newMap();
+  final Map<String, @Nullable Object> signals = newMap();
   final Map<String, List<ChildOutcome>> outcomes = newMap();
   final Map<String, @Nullable Object> steps = newMap();
   final Map<String, Duration> sleeps = newMap();
@@ -49,12 +49,15 @@ final class TestJournal {
     return lastParking.get();
   }
 
-  @SuppressWarnings("unchecked")
-  <V> Optional<V> waitFor(String name, @Nullable Duration timeout) {
+  boolean hasSignal(String name, @Nullable Duration timeout) {
     waits.put(name, Optional.ofNullable(timeout));
-    var value = (V) signals.get(name);
-    if (value == null && timeout == null) throw park(name);
-    return Optional.ofNullable(value);
+    if (!signals.containsKey(name) && timeout == null) throw park(name);
+    return signals.containsKey(name);
+  }
+
+  @SuppressWarnings("unchecked")
+  <V> @Nullable V signal(String name) {
+    return (V) signals.get(name);
   }
 
   @SuppressWarnings("unchecked")
