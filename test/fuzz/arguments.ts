@@ -485,6 +485,7 @@ const OWN_WRITES: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   ),
   'slotcast.forget': words(stream, group, some(consumer)),
   'slotcast.lost-ids': words(table, id, id),
+  'slotcast.overtake': words(fc.constantFrom('{s}:@tenant:a', 's'), id, id),
   'slotcast.refill': words(fc.constantFrom('{s}:@tenant:a', 's'), id, few),
   'slotcast.sweep-ids': words(table, '@0'),
   'slotcast.plan': words(fc.constantFrom('{s}:later', 's'), id, fc.constantFrom('-1', '1200')),

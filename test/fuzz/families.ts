@@ -190,6 +190,7 @@ const TENANTS: Family = {
     () => 'XJOB DEFINE s {"leaseMs":9,"maxDeliveries":2,"groups":["g0"]}',
     d => `XADD s ${tenantJob(d)}${d.of(['', ' order k'])}`,
     d => `XADD {s}:@tenant:a ${d.id} @tenant a`,
+    d => `slotcast.overtake {s}:@tenant:a ${d.id} ${d.id}`,
     d => `slotcast.refill {s}:@tenant:a ${d.id} ${d.of(['1', '9'])}`,
     ...JOBS.basics.slice(4),
   ],

@@ -56,8 +56,8 @@ export const deliveryBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/stream/delivery/delivery-filter.ts',
-        from: "lanes.add(id, hash, 'held')",
-        to: "lanes.add(id, hash, 'ready')",
+        from: "lanes.add(id, lane, 'held')",
+        to: "lanes.add(id, lane, 'ready')",
       },
     ],
     caughtBy: { ...SEEDS, likely: 640 },

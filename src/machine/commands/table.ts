@@ -41,7 +41,7 @@ import { groupCommands } from '../stream/commands/xgroup.ts'
 import { xinfoCommands } from '../stream/commands/xinfo.ts'
 import { closeBlocks, rewriteExtent } from '../stream/extents/closing.ts'
 import { tableCommands } from '../stream/jobs/table/commands.ts'
-import { refillCommand } from '../stream/tenants/refill.ts'
+import { refillCommands } from '../stream/tenants/refill.ts'
 import { bitFieldCommands } from '../string/commands/bit-fields.ts'
 import { bitmapCommands } from '../string/commands/bitmaps.ts'
 import { conditionalCommands } from '../string/commands/conditional.ts'
@@ -216,7 +216,7 @@ export const machineTable = new CommandTable([
   ...COMMANDS,
   ...alarmCommands,
   ...tableCommands,
-  refillCommand,
+  ...refillCommands,
   closeBlocks,
   rewriteExtent,
   expireDueKeys,

@@ -20,6 +20,7 @@ import {
   EXTENTS_LEVEL,
   FIRST_LEVEL,
   type Level,
+  OWN_KEYS_LEVEL,
   REDIS_8_LEVEL,
   SHARED_QUEUES_LEVEL,
   TENANTS_LEVEL,
@@ -209,6 +210,7 @@ function readStream(reader: Reader, level: Level): Stream | null {
   builder.level = EXTENTS_LEVEL
   builder.takesQueue = level >= SHARED_QUEUES_LEVEL
   builder.takesTenants = level >= TENANTS_LEVEL
+  builder.takesOwnKeys = level >= OWN_KEYS_LEVEL
   while (reader.left > 0) {
     const part = reader.inner(reader.u32())
     if (reader.flaw !== null || builder.read(part) !== null) return null

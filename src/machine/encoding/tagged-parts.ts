@@ -50,8 +50,12 @@ export function readList(reader: Reader, read: () => string | null): string | nu
   return flaw
 }
 
-/** The parts do not depend on the chunks, which differ between replicas. */
-export function* partsOfRows(tag: number, { chunks, width, size }: FixedRows): SnapshotParts {
+/** The parts do not depend on the chunks, which differ between replicas. @param written the first words of a row */
+export function* partsOfRows(
+  tag: number,
+  { chunks, width, size }: FixedRows,
+  written = width,
+): SnapshotParts {
   let chunk = 0
   let row = 0
   for (let left = size; left > 0;) {
@@ -66,7 +70,7 @@ export function* partsOfRows(tag: number, { chunks, width, size }: FixedRows): S
       const at = (from + row) * width
       writer.varint(halfAt(words, at))
       writer.varint(halfAt(words, at + 2))
-      for (let k = ID_WORDS; k < width; k += 1) writer.varint(words[at + k] as number)
+      for (let k = ID_WORDS; k < written; k += 1) writer.varint(words[at + k] as number)
       row += 1
       if (from + row < to) continue
       chunk += 1

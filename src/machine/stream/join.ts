@@ -205,7 +205,7 @@ export class Join {
     for (const [name] of live.groups) {
       const group = live.groups.get(name) as Group
       const former = old.groups.get(name)
-      if (former !== undefined) joinUnsettled(live, group, former, edge)
+      if (former !== undefined) joinUnsettled(live, group, former, edge, this.#step.at.level)
       // A group that the old stream lacks has finished none of its entries.
       const oldId = earlierId(former?.lastId ?? (isAnew ? MIN_ID : edge), edge)
       const ranges = this.#place(

@@ -6,6 +6,7 @@ import {
   JOIN_LEVEL,
   LEVELS,
   type Level,
+  OWN_KEYS_LEVEL,
   SHARED_QUEUES_LEVEL,
   TABLE_LEVEL,
   TENANTS_LEVEL,
@@ -55,6 +56,8 @@ export class StreamBuilder implements Builder<Stream> {
   takesQueue = false
   /** The same for the tenants of a queue and of its groups. */
   takesTenants = false
+  /** The same for what OWN_KEYS_LEVEL adds to lanes and tenants. */
+  takesOwnKeys = false
   /** A load makes it from the blocks. */
   jobIndex: JobIndex | null = null
   #queue: QueueState | null = null
@@ -79,6 +82,10 @@ export class StreamBuilder implements Builder<Stream> {
 
   get #knowsTenants(): boolean {
     return this.takesTenants || this.level >= TENANTS_LEVEL
+  }
+
+  get #knowsOwnKeys(): boolean {
+    return this.takesOwnKeys || this.level >= OWN_KEYS_LEVEL
   }
 
   get #sharesQueues(): boolean {
@@ -114,6 +121,8 @@ export class StreamBuilder implements Builder<Stream> {
     if (part !== PART_QUEUE || (this.level < JOBS_LEVEL && !this.takesQueue))
       return `part ${part} of a stream is unknown here`
     const queue = QueueState.read(reader, this.#queue, this.#sharesQueues, this.#knowsTenants)
+    if (typeof queue !== 'string' && queue.tenants?.pausesAll && !this.#knowsOwnKeys)
+      return "part 4 of a queue's tenants is unknown here"
     if (typeof queue === 'string') return queue
     this.#queue = queue
     return null
@@ -195,6 +204,7 @@ export class StreamBuilder implements Builder<Stream> {
     this.#group = new GroupBuilder()
     this.#group.management.isShared = this.#sharesQueues
     this.#group.management.knowsTenants = this.#knowsTenants
+    this.#group.management.knowsOwnKeys = this.#knowsOwnKeys
     return flaw
   }
 

@@ -113,6 +113,8 @@ slotcast.forget -4 1.0.0 write, key 1 RW DELETE
   Deletes consumers that have been silent for long.
 slotcast.refill 4 1.0.0 write, key 1 RW DELETE
   Moves jobs from the backlog of a tenant into its queue.
+slotcast.overtake -4 1.0.0 write, key 1 RW DELETE
+  Moves jobs whose ordering keys are free from the backlog of a tenant into its queue.
 slotcast.sweep-ids 3 1.0.0 write, key 1 RW DELETE
   Frees the oldest records in a table of ids.
 slotcast.lost-ids 4 1.0.0 write, key 1 RW UPDATE

@@ -26,7 +26,7 @@ import type { InGroup } from '../journal/attempts.ts'
 import { forgetPassedSkips } from '../lineage.ts'
 import { entryReply } from '../stream.ts'
 import { equalIds, type StreamId } from '../stream-id.ts'
-import { activeTenantsOf, beginTurns } from '../tenants/configuring.ts'
+import { activeTenantsOf, beginTurns, extendPause } from '../tenants/configuring.ts'
 import { LINED_MAX } from '../tenants/lining.ts'
 import type { Turns } from '../tenants/turns.ts'
 import { noteGroupRead } from '../tenants/window.ts'
@@ -60,7 +60,10 @@ export class ManagedRead {
     const { group, consumer, at } = reading
     const managed = managedOf(this.#options.group, group)
     const tenants = activeTenantsOf(step.stream)
-    if (tenants !== null) beginTurns(step.stream, group)
+    if (tenants !== null) {
+      extendPause(step, tenants)
+      beginTurns(step.stream, group)
+    }
     if (managed !== null) endLeases(step, managed, 'reader')
     endEntries(step, 'expiries')
     const allowed = Math.min(reading.count, allowanceOf(group, consumer, at.now))

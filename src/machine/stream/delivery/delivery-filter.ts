@@ -11,7 +11,8 @@ import { isSkipped, skipsReach } from '../lineage.ts'
 import type { StreamId } from '../stream-id.ts'
 import { Lining } from '../tenants/lining.ts'
 import { hasExpired } from './due-entries.ts'
-import { hashOf, type Lanes } from './lanes.ts'
+import type { Lane } from './lane-hash.ts'
+import type { Lanes } from './lanes.ts'
 import type { Management } from './management.ts'
 import { countNamed, type EntryFields, findValue, wordAt } from './notes.ts'
 import { settle } from './settle.ts'
@@ -72,8 +73,9 @@ export class DeliveryFilter {
     if (!isWanted) return this.#pass(fields, () => this.#noteDone(id))
     if (this.#lining !== null) return this.#inTurn(this.#lining, id, fields as EntryFields)
     if (!looks || management.lanes === null) return this.#deliver(id)
-    const hash = hashOf(management.lanes, fields as EntryFields, management.settings.orderBy)
-    return hash === null ? this.#deliver(id) : this.#inLane(id, fields, management.lanes, hash)
+    const { lanes, settings } = management
+    const lane = lanes.laneOf(fields as EntryFields, settings.orderBy, '', at.level)
+    return lane === null ? this.#deliver(id) : this.#inLane(id, fields, lanes, lane)
   }
 
   /**
@@ -104,19 +106,19 @@ export class DeliveryFilter {
     })
   }
 
-  #inLane(id: StreamId, fields: EntryFields | null, lanes: Lanes, hash: number): FilterVerdict {
+  #inLane(id: StreamId, fields: EntryFields | null, lanes: Lanes, lane: Lane): FilterVerdict {
     const group = this.#group
     // After XGROUP SETID an entry may be pending already. Earlier levels deliver it at once, as Redis does.
     const isPending = group.pending.seek(id)
     if (isPending && this.#step.at.level >= SHARED_QUEUES_LEVEL && lanes.stateOf(id) !== null)
       return this.#pass(fields, () => lanes.repeat(id))
-    if (isPending || lanes.headOf(hash) === null) {
-      if (!this.#noAck) lanes.add(id, hash, 'taken')
+    if (isPending || lanes.headOf(lane) === null) {
+      if (!this.#noAck) lanes.add(id, lane, 'taken')
       return this.#deliver(id)
     }
     if (lanes.passedCount >= limits.heldEntriesMax) return 'stop'
     return this.#pass(fields, () => {
-      if (lanes.add(id, hash, 'held')) group.references?.note(id, group.number)
+      if (lanes.add(id, lane, 'held')) group.references?.note(id, group.number)
     })
   }
 

@@ -1,5 +1,5 @@
-// Order per key (ORDERBY). A lane has the entries with one hash of the field, which the group has come to and not
-// settled.
+// Order per key (ORDERBY). A lane has the entries with one hash of the field (lane-hash.ts), which the group has come
+// to and not settled.
 //
 // One entry of a lane is active: it is `ready` for its first delivery, or `taken`, which means pending. The others are
 // `held`. When the active one is settled, the lowest ID of the lane becomes ready. Only FORCE, and XGROUP SETID below
@@ -12,13 +12,14 @@
 // tenant's line. An entry without the field then has a row too, but is in no lane, and so is never held.
 
 import type { IdSeries } from '../../../base/id-series.ts'
-import { halfSip } from '../../encoding/half-sip.ts'
+import { type Level, OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import { PENDING_OWNER, PENDING_TIME } from '../groups/pending.ts'
 import { type FixedRows, ID_WORDS, Rows, rowsBytes, TIMED_WORDS } from '../rows.ts'
 import { compareIds, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
 import type { Tenant } from '../tenants/tenant.ts'
 import type { Turns } from '../tenants/turns.ts'
-import { type EntryFields, findValue } from './notes.ts'
+import { hashOfKey, type Lane, type LaneSecret, NARROW } from './lane-hash.ts'
+import type { EntryFields } from './notes.ts'
 
 /** By their numbers in snapshots. */
 const STATES = ['held', 'ready', 'taken', 'repeated'] as const
@@ -30,7 +31,10 @@ function isPendingState(state: LaneState): boolean {
 
 const HASH = ID_WORDS
 const STATE = ID_WORDS + 1
-export const LANE_WORDS = ID_WORDS + 2
+const REST = ID_WORDS + 2
+/** The words of a row in snapshots whose lanes are all narrow. */
+export const NARROW_WORDS = ID_WORDS + 2
+export const LANE_WORDS = ID_WORDS + 3
 /** The word of the state has a flag above these bits, and then the number of the tenant. */
 const STATE_BITS = 3
 const WITHOUT_LANE = 4
@@ -40,24 +44,44 @@ const WALKED_MAX = 256
 
 export class Lanes {
   /** The key of the hash, so that producers cannot choose values that share a lane. */
-  readonly secret: readonly [number, number]
+  readonly secret: LaneSecret
   /** Null: all ready entries are delivered in the order of their IDs. */
   turns: Turns | null = null
-  /** ID, hash, state. */
+  /** ID, first word of the hash, state, second word of the hash. */
   #byId = new Rows(LANE_WORDS)
   /** Timed rows with the hash in place of the time. */
   #byLane = new Rows(TIMED_WORDS, true)
   #ready = new Rows(ID_WORDS)
   /** The number of pending entries. */
   #taken = 0
+  /** The number of entries in lanes that are not narrow. */
+  #wide = 0
 
-  constructor(secret: readonly [number, number]) {
+  constructor(secret: LaneSecret) {
     this.secret = secret
   }
 
   /** Entries that were passed over and are not delivered yet: the held and the ready ones. */
   get passedCount(): number {
     return this.#byId.size - this.#taken
+  }
+
+  get hasWide(): boolean {
+    return this.#wide > 0
+  }
+
+  /** The lane that `entry` belongs in. @returns null: it has no order */
+  laneOf(entry: EntryFields, orderBy: string, tenant: string, level: Level): Lane | null {
+    const lane = hashOfKey(this.secret, entry, orderBy, tenant)
+    if (lane === null) return null
+    const isLate = level >= OWN_KEYS_LEVEL
+    const rows = this.#byLane
+    // The lanes with one first word are all narrow or all wide, so a key never has two lanes.
+    const isMixed = isLate ? rows.size > this.#wide : this.#wide > 0
+    if (isMixed) rows.seekTimed(lane.hash, NARROW, MIN_ID)
+    const isKnown = isMixed && rows.valid && rows.word(0) === lane.hash
+    const isWide = isKnown ? rows.word(1) !== NARROW : isLate
+    return isWide ? lane : { hash: lane.hash, rest: NARROW }
   }
 
   get readyCount(): number {
@@ -110,15 +134,15 @@ export class Lanes {
 
   /** How many entries follow `id` in its lane. */
   countBehind(id: StreamId): number {
-    const hash = this.#byId.seek(id) ? this.#hashHere() : null
+    const lane = this.#byId.seek(id) ? this.#laneHere() : null
     const rows = this.#byLane
-    if (hash === null || !rows.seekTimed(0, hash, id)) return 0
+    if (lane === null || !rows.seekTimed(lane.hash, lane.rest, id)) return 0
     for (let count = 0; count < WALKED_MAX; count += 1) {
       rows.next()
-      if (!rows.valid || rows.word(1) !== hash) return count
+      if (!this.#isIn(lane)) return count
     }
     const { rank } = rows
-    const hasLast = rows.seekTimed(0, hash, MAX_ID)
+    const hasLast = rows.seekTimed(lane.hash, lane.rest, MAX_ID)
     return WALKED_MAX + rows.rank - rank - Number(!hasLast)
   }
 
@@ -133,7 +157,7 @@ export class Lanes {
     rows.first()
     for (let left = scanMax; left > 0 && rows.valid; left -= 1, rows.next())
       if (this.#stateHere() === 'held' && !found.has(this.#numberHere())) {
-        if (skips?.(this.headOf(rows.word(HASH)) as StreamId)) continue
+        if (skips?.(this.headOf(this.#laneHere() as Lane) as StreamId)) continue
         found.set(this.#numberHere(), rows.id())
       }
     return found
@@ -156,8 +180,16 @@ export class Lanes {
     this.#byId.setWord(STATE, (this.#byId.word(STATE) & ~STATE_BITS) | STATES.indexOf(state))
   }
 
-  #hashHere(): number | null {
-    return (this.#byId.word(STATE) & WITHOUT_LANE) === 0 ? this.#byId.word(HASH) : null
+  #laneHere(): Lane | null {
+    const rows = this.#byId
+    if ((rows.word(STATE) & WITHOUT_LANE) !== 0) return null
+    return { hash: rows.word(HASH), rest: rows.word(REST) }
+  }
+
+  /** Whether the cursor of `#byLane` is on an entry of this lane. */
+  #isIn({ hash, rest }: Lane): boolean {
+    const rows = this.#byLane
+    return rows.valid && rows.word(0) === hash && rows.word(1) === rest
   }
 
   #numberHere(): number {
@@ -181,15 +213,14 @@ export class Lanes {
   }
 
   /** The lowest ID of a lane; null: the lane is empty. */
-  headOf(hash: number): StreamId | null {
-    const rows = this.#byLane
-    rows.seekTimed(0, hash, MIN_ID)
-    return rows.valid && rows.word(1) === hash ? rows.id() : null
+  headOf(lane: Lane): StreamId | null {
+    this.#byLane.seekTimed(lane.hash, lane.rest, MIN_ID)
+    return this.#isIn(lane) ? this.#byLane.id() : null
   }
 
   /** Whether the entry `id` can be the active one of its lane. A later one that has not started is held for it. */
-  makesWayFor(id: StreamId, hash: number): boolean {
-    const head = this.headOf(hash)
+  makesWayFor(id: StreamId, lane: Lane): boolean {
+    const head = this.headOf(lane)
     if (head === null) return true
     if (compareIds(head, id) <= 0 || this.stateOf(head) !== 'ready') return false
     this.#setStateHere('held')
@@ -197,13 +228,15 @@ export class Lanes {
     return true
   }
 
-  /** @param hash null: the entry has no order @returns false: the entry is in a lane already, and stays as it is */
-  add(id: StreamId, hash: number | null, state: LaneState, tenantNumber = 0): boolean {
+  /** @param lane null: the entry has no order @returns false: the entry is in a lane already, and stays as it is */
+  add(id: StreamId, lane: Lane | null, state: LaneState, tenantNumber = 0): boolean {
     if (!this.#byId.place(id)) return false
-    const marks = (tenantNumber << TENANT_SHIFT) | (hash === null ? WITHOUT_LANE : 0)
-    this.#byId.setWord(HASH, hash ?? 0)
+    const marks = (tenantNumber << TENANT_SHIFT) | (lane === null ? WITHOUT_LANE : 0)
+    this.#byId.setWord(HASH, lane?.hash ?? 0)
+    this.#byId.setWord(REST, lane?.rest ?? NARROW)
     this.#byId.setWord(STATE, marks | STATES.indexOf(state))
-    if (hash !== null) this.#byLane.placeTimed(0, hash, id)
+    if (lane !== null) this.#byLane.placeTimed(lane.hash, lane.rest, id)
+    if (lane !== null && lane.rest !== NARROW) this.#wide += 1
     this.turns?.countRow(this.#tenantHere(), 1)
     if (state === 'ready') this.#countReadyHere(id, 1)
     if (isPendingState(state)) this.#taken += 1
@@ -229,8 +262,8 @@ export class Lanes {
     this.#byId.seek(id)
     this.#setStateHere('held')
     this.#taken -= 1
-    const hash = this.#hashHere()
-    this.#release(hash === null ? id : this.headOf(hash))
+    const lane = this.#laneHere()
+    this.#release(lane === null ? id : this.headOf(lane))
   }
 
   forgetRepeats(): void {
@@ -249,12 +282,13 @@ export class Lanes {
   remove(id: StreamId): boolean {
     const state = this.stateOf(id)
     if (state === null) return false
-    const [hash, tenant] = [this.#hashHere(), this.#tenantHere()]
+    const [lane, tenant] = [this.#laneHere(), this.#tenantHere()]
     if (state === 'ready') this.#countReadyHere(id, -1)
     this.#byId.remove()
-    if (hash !== null && this.#byLane.seekTimed(0, hash, id)) this.#byLane.remove()
+    if (lane !== null && this.#byLane.seekTimed(lane.hash, lane.rest, id)) this.#byLane.remove()
+    if (lane !== null && lane.rest !== NARROW) this.#wide -= 1
     if (isPendingState(state)) this.#taken -= 1
-    if (hash !== null && state !== 'held') this.#release(this.headOf(hash))
+    if (lane !== null && state !== 'held') this.#release(this.headOf(lane))
     this.turns?.countRow(tenant, -1)
     return true
   }
@@ -272,10 +306,10 @@ export class Lanes {
     const rows = this.#byId
     if (last !== null)
       for (rows.first(); rows.valid && compareIds(rows.id(), last) <= 0; rows.next())
-        lanes.add(rows.id(), this.#hashHere(), this.#stateHere(), this.#numberHere())
+        lanes.add(rows.id(), this.#laneHere(), this.#stateHere(), this.#numberHere())
     for (pending.first(); pending.valid; pending.next())
       if (rows.seek(pending.id()))
-        lanes.add(pending.id(), this.#hashHere(), 'taken', this.#numberHere())
+        lanes.add(pending.id(), this.#laneHere(), 'taken', this.#numberHere())
     if (this.turns !== null) lanes.takeTurns(this.turns.copy(), pending)
     lanes.turns?.fileAll()
     return lanes
@@ -326,7 +360,7 @@ export class Lanes {
   /** Adds a row of `cut`. @returns what is wrong with it, or null */
   adopt(
     id: StreamId,
-    [hash = 0, number = 0]: readonly number[],
+    [hash = 0, number = 0, rest = NARROW]: readonly number[],
     isPending: boolean,
     mayRepeat: boolean,
   ): string | null {
@@ -334,7 +368,7 @@ export class Lanes {
     const isKnown = number < 2 ** 31 && (mayRepeat || state !== 'repeated')
     if (!isKnown || isPendingState(state) !== isPending)
       return 'the taken entries of lanes are the pending ones'
-    const lane = (number & WITHOUT_LANE) === 0 ? hash : null
+    const lane = (number & WITHOUT_LANE) === 0 ? { hash, rest } : null
     if (lane === null && state === 'held') return 'an entry is held by its lane'
     return this.add(id, lane, state, number >>> TENANT_SHIFT) ? null : 'an entry is in one lane'
   }
@@ -350,20 +384,15 @@ export class Lanes {
     lanes.#byLane = this.#byLane.copy()
     lanes.#ready = this.#ready.copy()
     lanes.#taken = this.#taken
+    lanes.#wide = this.#wide
     if (this.turns !== null) lanes.takeTurns(this.turns.copy(), pending)
     return lanes
   }
 
   memoryBytes(): number {
     const ready = rowsBytes(this.readyCount, ID_WORDS) + (this.turns?.memoryBytes() ?? 0)
-    return rowsBytes(this.#byId.size, LANE_WORDS + TIMED_WORDS) + ready
+    // Narrow rows count as they do in builds that have no others.
+    const rests = this.#wide * Uint32Array.BYTES_PER_ELEMENT
+    return rowsBytes(this.#byId.size, NARROW_WORDS + TIMED_WORDS) + rests + ready
   }
-}
-
-/** @returns null: the entry has no such field, and so no order */
-export function hashOf({ secret }: Lanes, fields: EntryFields, name: string): number | null {
-  const at = findValue(fields, name)
-  if (at < 0) return null
-  const { bytes, bounds } = fields
-  return halfSip(secret[0], secret[1], bytes, bounds[at] as number, bounds[at + 1] as number)
 }

@@ -7,6 +7,7 @@
 //   detailed := 4, histories, each followed by its starts and its error     (replaces `failing` from level 15 on)
 //   renewals := 5, rows                                                     (from level 15 on)
 //   turns    := 6, a part of tenants/turns.ts                               (from level 16 on)
+//   wide     := 7, rows with both words of their hashes                     (replaces `lanes` from level 17 on)
 
 import type { Reader } from '../../../base/bytes.ts'
 import { FAILURES_LEVEL, type Level } from '../../../base/level.ts'
@@ -35,7 +36,7 @@ import {
 } from './attempts.ts'
 import { NO_DEBT, type TokenDebt } from './delivery-rate.ts'
 import { type GroupSettings, readSettings, writeSettings } from './group-settings.ts'
-import { LANE_WORDS, Lanes } from './lanes.ts'
+import { LANE_WORDS, Lanes, NARROW_WORDS } from './lanes.ts'
 import { RENEWAL_WORDS, Renewals } from './renewals.ts'
 
 const OVERHEAD_BYTES = 512
@@ -47,6 +48,7 @@ const FINISHED = 3
 const DETAILED = 4
 const RENEWALS = 5
 const TURNS = 6
+const WIDE_LANES = 7
 
 export class Management {
   settings: GroupSettings
@@ -117,6 +119,7 @@ export class Management {
   *#parts(withDetails: boolean): SnapshotParts {
     const { settings, pausedUntil, debt, searchedTo, lanes } = this
     const rows = lanes?.cut()
+    const [tag, words] = lanes?.hasWide ? [WIDE_LANES, LANE_WORDS] : [LANES, NARROW_WORDS]
     const turns = lanes?.turns?.cut()
     const renewals = withDetails ? this.renewals?.cut() : undefined
     const failing = this.attempts.failing.all()
@@ -127,7 +130,7 @@ export class Management {
     for (const value of [pausedUntil, debt.amount, debt.at]) writer.varint(value)
     writeId(writer, searchedTo)
     for (const word of lanes?.secret ?? []) writer.u32(word)
-    if (rows !== undefined) yield* partsOfRows(LANES, rows)
+    if (rows !== undefined) yield* partsOfRows(tag, rows, words)
     if (withDetails && failing.some(hasDetails))
       yield* partsOfList(DETAILED, failing, writeDetailedHistory)
     else yield* partsOfList(FAILING, failing, writeHistory)
@@ -154,6 +157,7 @@ export class ManagementBuilder {
   /** What level 15 brings is known: repeated entries in lanes, detailed histories, and renewals. */
   isShared = true
   knowsTenants = true
+  knowsOwnKeys = true
   #management: Management | null = null
   #turns: Turns | null = null
 
@@ -167,6 +171,7 @@ export class ManagementBuilder {
       this.#turns = turns
       return null
     }
+    if (tag === WIDE_LANES && !this.knowsOwnKeys) return `part ${tag} of a group is unknown here`
     const management = readPart(reader, tag, before, pending, this.isShared)
     if (typeof management === 'string') return management
     this.#management = management
@@ -193,10 +198,10 @@ function readPart(
 ): Management | string {
   if (before === null) return tag === HEAD ? readHead(reader) : 'the settings of a group come first'
   const { lanes, attempts } = before
-  if (tag === LANES && lanes !== null) {
+  if ((tag === LANES || tag === WIDE_LANES) && lanes !== null) {
     const adopt = (id: StreamId, words: readonly number[]) =>
       lanes.adopt(id, words, pending.seek(id), isShared)
-    return readRows(reader, LANE_WORDS, adopt) ?? before
+    return readRows(reader, tag === LANES ? NARROW_WORDS : LANE_WORDS, adopt) ?? before
   }
   if (tag === RENEWALS && isShared) {
     const renewals = before.renewals ?? new Renewals()

@@ -17,7 +17,7 @@ import { companionOf, noCompanion, ownDeadLetter } from './companions.ts'
 import { NO_DEBT } from './delivery-rate.ts'
 import { DEFAULT_SETTINGS, FOR_EVER, type GroupSettings } from './group-settings.ts'
 import { HOLDER_BYTES, INDEXED_BYTES } from './growth.ts'
-import { hashOf, Lanes } from './lanes.ts'
+import { Lanes } from './lanes.ts'
 import { Management } from './management.ts'
 import { type DeliveryStep, ROW_WORK } from './step.ts'
 import { StreamDelivery } from './stream-delivery.ts'
@@ -63,12 +63,12 @@ function orderPending(
     state.shared.strain += (size - pending.size) * ROW_WORK
     // Reads of a plain stream would not look at the skips.
     if (pending.size < size) stream.delivery ??= new StreamDelivery()
-    if (linePending(stream, pending, lanes, settings.orderBy)) return
+    if (linePending(stream, pending, lanes, settings.orderBy, at.level)) return
   }
   for (pending.first(); pending.valid; pending.next()) {
     const entry = stream.get(pending.id())
-    const hash = entry === null ? null : hashOf(lanes, entry, settings.orderBy)
-    if (hash !== null) lanes.add(pending.id(), hash, 'taken')
+    const lane = entry && lanes.laneOf(entry, settings.orderBy, '', at.level)
+    if (lane !== null) lanes.add(pending.id(), lane, 'taken')
   }
 }
 

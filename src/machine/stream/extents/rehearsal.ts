@@ -41,7 +41,13 @@ const WORK_MAX = 4 * FIRST_TRY_WORK
 const REBUILT_BYTES_MAX = 1024 * 1024
 /** A stream whose tasks were refused tries them again after this time. */
 const TASKS_AGAIN_MS: Ms = 1_000
-const TASKS = ['slotcast.due', 'slotcast.arrive', 'slotcast.sweep-ids', 'slotcast.refill']
+const TASKS = [
+  'slotcast.due',
+  'slotcast.arrive',
+  'slotcast.sweep-ids',
+  'slotcast.refill',
+  'slotcast.overtake',
+]
 /** Ends a rehearsal that has to wait for the disk. */
 const LACKING = Symbol('lacking')
 

@@ -1,6 +1,7 @@
 // Gives a live group the settings and the unsettled entries of its old copy (join.ts).
 
-import { hashOf, Lanes } from '../delivery/lanes.ts'
+import type { Level } from '../../../base/level.ts'
+import { Lanes } from '../delivery/lanes.ts'
 import { Management } from '../delivery/management.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -35,34 +36,51 @@ export function joinSettings(groups: Groups, name: string, old: Group): void {
 }
 
 /** Takes over the pending and held entries of `old` up to `edge`. The stream has their entries already. */
-export function joinUnsettled(stream: Stream, group: Group, old: Group, edge: StreamId): void {
+export function joinUnsettled(
+  stream: Stream,
+  group: Group,
+  old: Group,
+  edge: StreamId,
+  level: Level,
+): void {
   const isLost = (id: StreamId): boolean => compareIds(id, edge) <= 0 && !group.refersTo(id)
   const { pending } = old
   for (pending.first(); pending.valid; pending.next()) {
     const id = pending.id()
-    if (isLost(id)) takeOverPendingHere(stream, group, old, id)
+    if (isLost(id)) takeOverPendingHere(stream, group, old, id, level)
   }
   old.management?.lanes?.each(id => {
-    if (isLost(id) && enterLane(stream, group, id) === null) group.releaseNew(id, 0)
+    if (isLost(id) && enterLane(stream, group, id, level) === null) group.releaseNew(id, 0)
   })
 }
 
 /** Takes over the pending entry under the cursor of `old`, which `stream` has as `id`. */
-export function takeOverPendingHere(stream: Stream, group: Group, old: Group, id: StreamId): void {
-  if (enterLane(stream, group, id) !== 'held') copyPendingHere(group, old, id)
+export function takeOverPendingHere(
+  stream: Stream,
+  group: Group,
+  old: Group,
+  id: StreamId,
+  level: Level = 16,
+): void {
+  if (enterLane(stream, group, id, level) !== 'held') copyPendingHere(group, old, id)
 }
 
 /** An entry whose key is busy waits for its turn, even if it was pending. @returns null: it has no order */
-function enterLane(stream: Stream, group: Group, id: StreamId): 'ready' | 'held' | null {
+function enterLane(
+  stream: Stream,
+  group: Group,
+  id: StreamId,
+  level: Level,
+): 'ready' | 'held' | null {
   const { management } = group
   if (management === null || management.lanes === null) return null
   const { lanes, settings } = management
   const entry = stream.get(id)
-  if (entry !== null && group.turns !== null) return enterLine(stream, group, id, entry)
-  const hash = entry === null ? null : hashOf(lanes, entry, settings.orderBy)
-  if (hash === null) return null
-  const state = lanes.headOf(hash) === null ? 'ready' : 'held'
-  lanes.add(id, hash, state)
+  if (entry !== null && group.turns !== null) return enterLine(stream, group, id, entry, level)
+  const lane = entry && lanes.laneOf(entry, settings.orderBy, '', level)
+  if (lane === null) return null
+  const state = lanes.headOf(lane) === null ? 'ready' : 'held'
+  lanes.add(id, lane, state)
   group.references?.note(id, group.number)
   return state
 }

@@ -92,7 +92,7 @@ export function locationFor(
   const stream = state.peek(queue)
   const hasRoom =
     stream?.type !== 'stream' ||
-    (roomIn(stream, tenant, 'add') > 0 && !awaitsLoad(state, stream, tenant))
+    (roomIn(stream, tenant, 'add', state.shared.level) > 0 && !awaitsLoad(state, stream, tenant))
   return hasRoom && backlogIn(state, queue, tenant) === null ? 'queue' : backlogLocationOf(tenant)
 }
 

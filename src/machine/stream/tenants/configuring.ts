@@ -1,5 +1,6 @@
 // Turns the tenants of a queue on, and changes their limits.
 
+import { OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import { fail } from '../../replies/reply.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
@@ -57,7 +58,17 @@ export function applyLimits(stream: Stream, only: string | null): void {
   }
 }
 
-function limitsChanged({ state, key, stream, at }: DeliveryStep, tenant: string | null): void {
+/** Lets the pause of all tenants outlast their own. Reads call it too, for a pause that an earlier level has set. */
+export function extendPause({ stream, at }: DeliveryStep, tenants: QueueTenants): void {
+  const pausesAll = (tenants.defaults.pausedUntil ?? 0) > 0
+  if (at.level < OWN_KEYS_LEVEL || tenants.pausesAll === pausesAll) return
+  tenants.pausesAll = pausesAll
+  applyLimits(stream, null)
+}
+
+function limitsChanged(step: DeliveryStep, tenant: string | null): void {
+  const { state, key, stream, at } = step
+  extendPause(step, tenantsOf(stream))
   applyLimits(stream, tenant)
   state.alarms.advance(key, at.now)
   state.wake(key)
@@ -67,6 +78,8 @@ function limitsChanged({ state, key, stream, at }: DeliveryStep, tenant: string 
 /** Changes the limits of the tenants that have none of their own. */
 export function configureDefaults(step: DeliveryStep, settings: TenantSettings): void {
   const tenants = tenantsOf(step.stream)
+  // A tenant that was exempt from an earlier pause of all is not exempt from the next one.
+  if (step.at.level >= OWN_KEYS_LEVEL) dropEndedPauses(step, tenants)
   tenants.defaults = changed(tenants.defaults, settings, step.at.now)
   limitsChanged(step, null)
 }

@@ -1,8 +1,9 @@
 // Puts the entries that a group comes to into the lines of their tenants.
 
+import { type Level, OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
-import { halfSipOfText } from '../../encoding/half-sip.ts'
-import { hashOf, type Lanes } from '../delivery/lanes.ts'
+import type { Lane } from '../delivery/lane-hash.ts'
+import type { Lanes } from '../delivery/lanes.ts'
 import type { Management } from '../delivery/management.ts'
 import type { EntryFields } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
@@ -19,17 +20,14 @@ export const LINED_MAX = 4 * limits.deliveryTasksMax
 /** This follows from the other bound (`TaskBudget`). */
 export const LINED_BYTES_MAX = 4 * limits.deliveryBytesMax
 
-/** An ordering key belongs to its tenant. */
+/** The lane in which the jobs with the key of `entry` are, if the group has any. */
 export function laneOf(
   lanes: Lanes,
   entry: EntryFields,
   orderBy: string,
   tenant: string,
-): number | null {
-  const order = hashOf(lanes, entry, orderBy)
-  if (order === null || tenant === '') return order
-  // The XOR of both hashes would be 0 for every tenant whose ordering key is its name.
-  return halfSipOfText(lanes.secret[0] ^ order, lanes.secret[1], tenant) >>> 0
+): Lane | null {
+  return lanes.laneOf(entry, orderBy, tenant, OWN_KEYS_LEVEL)
 }
 
 /**
@@ -37,7 +35,13 @@ export function laneOf(
  *
  * @returns false: neither they nor the stream's newest entry have a tenant, so nothing was done
  */
-export function linePending(stream: Stream, pending: Rows, lanes: Lanes, orderBy: string): boolean {
+export function linePending(
+  stream: Stream,
+  pending: Rows,
+  lanes: Lanes,
+  orderBy: string,
+  level: Level,
+): boolean {
   const jobs: [StreamId, EntryFields, string][] = []
   for (pending.first(); pending.valid; pending.next()) {
     const entry = stream.get(pending.id())
@@ -50,7 +54,7 @@ export function linePending(stream: Stream, pending: Rows, lanes: Lanes, orderBy
   turns.add('', tenants.limitsOf(''))
   for (const [id, entry, name] of jobs) {
     const { number } = turns.named(name) ?? turns.add(name, tenants.limitsOf(name))
-    lanes.add(id, laneOf(lanes, entry, orderBy, name), 'taken', number)
+    lanes.add(id, lanes.laneOf(entry, orderBy, name, level), 'taken', number)
   }
   lanes.takeTurns(turns, pending)
   turns.fileAll()
@@ -63,14 +67,17 @@ export function enterLine(
   group: Group,
   id: StreamId,
   entry: EntryFields,
+  level: Level,
   name = tenantOf(entry),
 ): 'ready' | 'held' {
   const { lanes, settings } = group.management as Management & { readonly lanes: Lanes }
   const turns = lanes.turns as Turns
   const tenant = turns.named(name) ?? turns.add(name, tenantsOf(stream).limitsOf(name))
-  const hash = laneOf(lanes, entry, settings.orderBy, name)
-  const state = hash === null || lanes.makesWayFor(id, hash) ? 'ready' : 'held'
-  if (lanes.add(id, hash, state, tenant.number)) group.references?.note(id, group.number)
+  const lane = lanes.laneOf(entry, settings.orderBy, name, level)
+  const state = lane === null || lanes.makesWayFor(id, lane) ? 'ready' : 'held'
+  if (lanes.add(id, lane, state, tenant.number)) group.references?.note(id, group.number)
+  // A held job leaves the window, so its tenant's backlog may have room now.
+  if (state === 'held') turns.drained.add(name)
   return state
 }
 
@@ -106,7 +113,7 @@ export class Lining {
   }
 
   add(id: StreamId, entry: EntryFields): void {
-    const { state, stream } = this.#step
+    const { state, stream, at } = this.#step
     const [lanes, name] = [this.#lanes, tenantOf(entry)]
     tenantsOf(stream).noteRead(id, name)
     if (this.#group.pending.seek(id)) {
@@ -115,7 +122,7 @@ export class Lining {
       lanes.repeat(id)
     } else if (lanes.stateOf(id) === null) {
       if (this.#turns.named(name) === undefined) state.shared.growth.take(TENANT_BYTES)
-      enterLine(stream, this.#group, id, entry, name)
+      enterLine(stream, this.#group, id, entry, at.level, name)
     }
   }
 }

@@ -4,6 +4,7 @@
 //   own    := 1, list of: name, limits
 //   unread := 2, list of: name, count
 //   ledger := 3, list of accounts (backlog-ledger.ts)
+//   pause  := 4                                   (from level 17 on, if `pausesAll`)
 
 import type { Reader } from '../../../base/bytes.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -19,7 +20,7 @@ export const CONFIGURED_MAX = 10_000
 /** Approximate memory of a tenant in one of the maps. */
 export const NAMED_BYTES = 192
 
-const [HEAD, OWN, UNREAD, LEDGER] = [0, 1, 2, 3]
+const [HEAD, OWN, UNREAD, LEDGER, PAUSE] = [0, 1, 2, 3, 4]
 
 export class QueueTenants {
   /** A job has had a tenant, so the groups take turns. */
@@ -28,6 +29,8 @@ export class QueueTenants {
   hasMovedIds = false
   defaults: OwnLimits = {}
   own = new Map<string, OwnLimits>()
+  /** The pause in `defaults` also holds for tenants with a timed pause. Below OWN_KEYS_LEVEL it never does. */
+  pausesAll = false
   /** The furthest that any group has read. */
   frontier: StreamId = MIN_ID
   /** No backlog has had a higher ID. So an entry names one job, although empty backlogs are deleted. */
@@ -38,7 +41,11 @@ export class QueueTenants {
   #unreadCount = 0
 
   limitsOf(tenant: string): TenantLimits {
-    return { ...NO_LIMITS, ...this.defaults, ...this.own.get(tenant) }
+    const limits = { ...NO_LIMITS, ...this.defaults, ...this.own.get(tenant) }
+    // Only a tenant that was resumed by name is exempt.
+    if (this.pausesAll && limits.pausedUntil > 0)
+      limits.pausedUntil = Math.max(limits.pausedUntil, this.defaults.pausedUntil ?? 0)
+    return limits
   }
 
   /** Drops what says no more than the defaults, because it is a pause that is over. */
@@ -88,11 +95,12 @@ export class QueueTenants {
 
   /** The part that DUMP writes. */
   definition(): QueueTenants {
-    const { isOn, hasMovedIds, defaults, lastBacklogId } = this
+    const { isOn, hasMovedIds, defaults, pausesAll, lastBacklogId } = this
     return Object.assign(new QueueTenants(), {
       isOn,
       hasMovedIds,
       defaults,
+      pausesAll,
       lastBacklogId,
       own: new Map(this.own),
     })
@@ -112,7 +120,7 @@ export class QueueTenants {
   }
 
   *#parts(): SnapshotParts {
-    const { isOn, hasMovedIds, defaults, frontier, lastBacklogId } = this
+    const { isOn, hasMovedIds, defaults, pausesAll, frontier, lastBacklogId } = this
     const [own, unread] = [[...this.own], [...this.#unread]]
     const [load, accounts] = [this.ledger.load, [...this.ledger.accounts]]
     const { writer } = yield
@@ -132,6 +140,7 @@ export class QueueTenants {
       out.varint(count)
     })
     yield* partsOfList(LEDGER, accounts, BacklogLedger.write)
+    if (pausesAll) (yield).writer.u8(PAUSE)
   }
 
   /** Reads one part. @param before the result for the part before @returns what was read so far, or what is wrong */
@@ -141,6 +150,7 @@ export class QueueTenants {
     if (tag === OWN) return readList(reader, () => before.#readOwn(reader)) ?? before
     if (tag === UNREAD) return readList(reader, () => before.#readUnread(reader)) ?? before
     if (tag === LEDGER) return readList(reader, () => before.ledger.read(reader)) ?? before
+    if (tag === PAUSE) return Object.assign(before, { pausesAll: true })
     return `part ${tag} of a queue's tenants is unknown here`
   }
 

@@ -1,10 +1,12 @@
-// Moves jobs from the front of a backlog into the queue's stream. The leader decides when, and how many:
+// Moves jobs from a backlog into the queue's stream. The leader decides when, and how many:
 //
 //   slotcast.refill backlog ID count     moves up to so many jobs, if the backlog begins at that entry
+//   slotcast.overtake backlog ID ID ...  moves the jobs after the first ID out of turn, on the same condition
 //
-// It may come late or twice. Logs contain this name, so it cannot change.
+// They may come late or twice. Logs contain these names, so they cannot change.
 
 import { Argv } from '../../../base/argv.ts'
+import { OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
@@ -12,23 +14,34 @@ import { parseInteger } from '../../integers.ts'
 import { EVENT } from '../../keys/key-events.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { OK, type Reply } from '../../replies/reply.ts'
-import { type EntryFields, withFields } from '../delivery/notes.ts'
+import { bytesOfWords, type EntryFields, withFields } from '../delivery/notes.ts'
 import { trimAndReschedule } from '../delivery/reschedule.ts'
 import { type DeliveryStep, TaskBudget } from '../delivery/step.ts'
 import { append, movedBytes, targetOf } from '../delivery/target.ts'
 import { foreseeDeletion } from '../extents/forecasts.ts'
 import { foreseeTrim } from '../extents/look-ahead.ts'
+import { Removals } from '../extents/removals.ts'
 import { parseId } from '../id-text.ts'
 import { foreseeMovingJobs } from '../jobs/table/forecasts.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { Stream } from '../stream.ts'
-import { equalIds, formatId, idAt, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
+import {
+  compareIds,
+  equalIds,
+  formatId,
+  idAt,
+  laterId,
+  MIN_ID,
+  type StreamId,
+} from '../stream-id.ts'
 import { awaitsLoad, noteEntered } from './backlogs.ts'
 import { tenantsOf } from './configuring.ts'
 import { BACKLOG_FIELDS, type BacklogName, backlogNameOf, scopedIdOf } from './names.ts'
+import { overtakersIn } from './overtaking.ts'
 import { roomIn, windowLimits } from './window.ts'
 
 export const REFILL = 'slotcast.refill'
+const OVERTAKE = 'slotcast.overtake'
 /** A refill ends after the job that reaches this size. It decides the state, so it changes only with a level. */
 const STEP_BYTES = 1024 * 1024
 /** Approximate nanoseconds to move a job (`KeyspaceShared.strain`). */
@@ -36,6 +49,7 @@ const JOB_WORK = 3_000
 /** Most changes set a backlog's alarm at once. The others wait for this time, or longer if there are many. */
 const LOOK_MS: Ms = 500
 const LOOK_MS_PER_BACKLOG: Ms = 1
+const FIRST_OVERTAKER = 3
 
 export type Refill = { readonly command: Argv; readonly count: number; readonly bytes: number }
 
@@ -50,20 +64,21 @@ export function refillOf(
   const { queue, tenant } = backlogNameOf(key) as BacklogName
   const stream = state.inspect(queue)
   const takesJobs = stream?.type === 'stream' && !awaitsLoad(state, stream, tenant)
-  const room = takesJobs ? roomIn(stream, tenant, isFull ? 'drain' : 'refill') : 0
-  const count = Math.min(room, backlog.length)
-  if (room === 0 && backlog.length > 0)
-    return now + LOOK_MS + state.table.backlogs.of(queue).size * LOOK_MS_PER_BACKLOG
-  return {
-    command: Argv.of(
-      REFILL,
-      Buffer.from(key, 'latin1'),
-      formatId(backlog.firstId()),
-      String(count),
-    ),
+  const [purpose, { level }] = [isFull ? 'drain' : 'refill', state.shared] as const
+  const room = takesJobs ? roomIn(stream, tenant, purpose, level) : 0
+  const move = (name: string, count: number, words: readonly string[]): Refill => ({
+    command: Argv.from([name, Buffer.from(key, 'latin1'), formatId(backlog.firstId()), ...words]),
     count,
     bytes: Math.min(STEP_BYTES, (backlog.bytes / (backlog.length || 1)) * count),
-  }
+  })
+  const count = Math.min(room, backlog.length)
+  if (room > 0 || backlog.length === 0) return move(REFILL, count, [String(count)])
+  const looksAt = now + LOOK_MS + state.table.backlogs.of(queue).size * LOOK_MS_PER_BACKLOG
+  if (!takesJobs || level < OWN_KEYS_LEVEL) return looksAt
+  const ids = overtakersIn(backlog, stream, tenant, purpose, now)
+  return typeof ids === 'number'
+    ? Math.min(ids, looksAt)
+    : move(OVERTAKE, ids.length, ids.map(formatId))
 }
 
 type Front = { readonly id: StreamId; readonly fields: EntryFields }[]
@@ -109,7 +124,57 @@ function forecast(state: Keyspace, argv: Argv, { now }: Forecasting): void {
   foreseeMovingJobs(state, queue, () => frontOf(wanted).map(({ fields }) => scopedIdOf(fields)))
 }
 
-function apply(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
+/** The IDs that `slotcast.overtake` names. */
+function overtakersOf(argv: Argv): StreamId[] {
+  const ids: StreamId[] = []
+  for (let i = FIRST_OVERTAKER; i < argv.count && ids.length < windowLimits.jobs; i += 1) {
+    const id = parseId(argv, i)
+    if (id === null || compareIds(id, ids.at(-1) ?? MIN_ID) <= 0) break
+    ids.push(id)
+  }
+  return ids
+}
+
+function entriesOf(backlog: Stream, ids: readonly StreamId[]): Front {
+  const front: Front = []
+  let bytes = 0
+  for (const id of ids) {
+    const fields = bytes < STEP_BYTES ? backlog.get(id) : null
+    if (fields === null) continue
+    bytes += bytesOfWords(fields)
+    front.push({ id, fields })
+  }
+  return front
+}
+
+function foreseeOvertaking(state: Keyspace, argv: Argv, { now }: Forecasting): void {
+  const wanted = wantedBy(state, argv)
+  if (wanted === null) return
+  const [{ queue, backlog }, ids] = [wanted, overtakersOf(argv)]
+  foreseeDeletion(state, queue, null, now)
+  const removals = new Removals(backlog.runs)
+  for (const id of backlog.storedBytes > 0 ? ids : []) removals.add(id)
+  foreseeMovingJobs(state, queue, () =>
+    entriesOf(backlog, ids).map(({ fields }) => scopedIdOf(fields)),
+  )
+}
+
+function refill(queue: DeliveryStep, wanted: Wanted): number {
+  const { backlog, tenant } = wanted
+  const moved = moveAll(queue, tenant, frontOf(wanted))
+  backlog.trim(backlog.length - moved, null, false, 0)
+  return moved
+}
+
+function overtake(queue: DeliveryStep, { backlog, tenant }: Wanted, argv: Argv): number {
+  const jobs = queue.at.level < OWN_KEYS_LEVEL ? [] : entriesOf(backlog, overtakersOf(argv))
+  const moved = moveAll(queue, tenant, jobs)
+  for (const { id } of jobs.slice(0, moved)) backlog.delete(id)
+  return moved
+}
+
+/** @param move returns how many jobs it has taken out of the backlog */
+function apply(state: Keyspace, argv: Argv, at: ApplyContext, move: typeof overtake): Reply {
   const key = argv.latin1(1)
   // The lookup removes a key that has expired.
   const wanted = state.stream(key) instanceof Stream ? wantedBy(state, argv) : null
@@ -121,9 +186,8 @@ function apply(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   if (queue !== null && !isError(queue) && !awaitsLoad(state, queue.stream, tenant)) {
     const tenants = tenantsOf(queue.stream)
     tenants.ledger.notice(tenant, backlog, tenants.lastBacklogId)
-    const moved = moveAll(queue, tenant, frontOf(wanted))
+    const moved = move(queue, wanted, argv)
     tenants.lastBacklogId = laterId(tenants.lastBacklogId, backlog.lastId)
-    backlog.trim(backlog.length - moved, null, false, 0)
     tenants.ledger.noteFront(tenant, backlog)
     state.noteChange(queue.key)
     state.shared.strain += moved * JOB_WORK
@@ -151,4 +215,15 @@ function moveAll(queue: DeliveryStep, tenant: string, front: Front): number {
   return moved
 }
 
-export const refillCommand: CommandSpec = command(REFILL, { parse: asIs, forecast, apply })
+export const refillCommands: readonly CommandSpec[] = [
+  command(REFILL, {
+    parse: asIs,
+    forecast,
+    apply: (state, argv, at) => apply(state, argv, at, refill),
+  }),
+  command(OVERTAKE, {
+    parse: asIs,
+    forecast: foreseeOvertaking,
+    apply: (state, argv, at) => apply(state, argv, at, overtake),
+  }),
+]

@@ -2,6 +2,7 @@
 //
 // The window is that of the groups which are furthest ahead, so no group waits for another.
 
+import { type Level, OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { WORKERS } from '../jobs/format.ts'
@@ -27,8 +28,19 @@ const SEARCHED_MAX = 8
 /** `refill`: the window counts as full unless half of it is free. `drain`: it does unless all of it is. */
 export type Purpose = 'add' | 'refill' | 'drain'
 
+type CountStalled = (tenant: Tenant, journals: Journals | null) => number
+
 /** How many more jobs of `tenant` the queue's stream takes. */
-export function roomIn(stream: Stream, tenant: string, purpose: Purpose): number {
+export function roomIn(stream: Stream, tenant: string, purpose: Purpose, level: Level): number {
+  return roomWith(level < OWN_KEYS_LEVEL ? stalledUnlessParked : stalledOf, stream, tenant, purpose)
+}
+
+/** How many jobs of `tenant` may overtake those that wait for their keys (overtaking.ts). */
+export function roomBesideHeld(stream: Stream, tenant: string, purpose: Purpose): number {
+  return roomWith(retriesOf, stream, tenant, purpose)
+}
+
+function roomWith(count: CountStalled, stream: Stream, tenant: string, purpose: Purpose): number {
   const tenants = stream.queue?.tenants ?? null
   if (tenants === null) return purpose === 'drain' ? windowLimits.crowdedJobs : windowLimits.jobs
   const { groups } = stream
@@ -41,13 +53,14 @@ export function roomIn(stream: Stream, tenant: string, purpose: Purpose): number
     if (compareIds(group.lastId, front) < 0) continue
     const unread = compareIds(group.lastId, top) < 0 ? stream.length : 0
     const journals = groups.is(WORKERS, group) ? (stream.queue?.journals ?? null) : null
-    room = Math.max(room, roomFor(tenants, tenant, group, unread, purpose, journals))
+    room = Math.max(room, roomFor(count, tenants, tenant, group, unread, purpose, journals))
   }
-  return room < 0 ? roomFor(tenants, tenant, null, stream.length, purpose) : room
+  return room < 0 ? roomFor(count, tenants, tenant, null, stream.length, purpose) : room
 }
 
 /** @param unreadMax the group has at most so many entries before it */
 function roomFor(
+  count: CountStalled,
   tenants: QueueTenants,
   name: string,
   group: Group | null,
@@ -62,21 +75,29 @@ function roomFor(
   const size = isCrowded ? crowdedJobs : jobs
   const tenant = group?.turns?.named(name)
   const lined = tenant?.line.size ?? 0
-  const stalled = tenant === undefined ? 0 : stalledOf(tenant, journals)
+  const stalled = tenant === undefined ? 0 : count(tenant, journals)
   const excess = Math.max(0, stalled - (isCrowded ? crowdedJobs : stalledJobs))
   const waiting = Math.min(tenants.unread.get(name) ?? 0, unreadMax) + lined + excess
   if (purpose === 'drain') return waiting === 0 ? crowdedJobs : 0
   return purpose === 'refill' && waiting > size / 2 ? 0 : Math.max(0, size - waiting)
 }
 
-/**
- * The jobs of `tenant` that wait for a retry or for their ordering key. Parked jobs do not count, since they may wait
- * for weeks. If it has one, neither do those that wait for their key, or its children might never leave the backlog.
- */
+/** The jobs of `tenant` that wait for a retry. Parked jobs are not counted by tenant, so all may be its own. */
+function retriesOf({ retryCount }: Tenant, journals: Journals | null): number {
+  return Math.max(0, retryCount - (journals?.parkedCount ?? 0))
+}
+
+/** The jobs of `tenant` that wait for a retry or for their ordering key. Parked jobs may wait for weeks, and do not count. */
 function stalledOf(tenant: Tenant, journals: Journals | null): number {
+  const { rowCount, running, line, retryCount } = tenant
+  return rowCount - running - line.size - retryCount + retriesOf(tenant, journals)
+}
+
+/** Below OWN_KEYS_LEVEL no job overtakes, so the held jobs of a tenant with a parked job do not count either. */
+function stalledUnlessParked(tenant: Tenant, journals: Journals | null): number {
   const { rowCount, running, line, retries, retryCount } = tenant
   const parked = Math.min(journals?.parkedCount ?? 0, retryCount)
-  // No row tells whose a parked job is, so among many retries there is taken to be one.
+  // Parked jobs are not counted by tenant, so assume that a tenant with many retries has one.
   const hasParked =
     parked > 0 &&
     (retryCount > SEARCHED_MAX || retries?.retries().some(id => journals?.hasParked(id)))
@@ -114,7 +135,7 @@ function askForRefills({ state, key, stream, at }: DeliveryStep, names: Iterable
   if (backlogs.size === 0) return
   for (const name of names) {
     const backlog = backlogs.get(name)
-    if (backlog !== undefined && roomIn(stream, name, 'refill') > 0)
+    if (backlog !== undefined && roomIn(stream, name, 'refill', at.level) > 0)
       state.alarms.advance(backlog, at.now)
   }
 }
