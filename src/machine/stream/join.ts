@@ -226,7 +226,7 @@ export class Join {
     if (skips.size > 0) deliveryOf(live)
     // With the old origin and trim, the same copy finds nothing lost a second time.
     const { origin, isTimed } = (isAnew && old.entriesAdded !== 0 ? old : live).lineage
-    live.lineage = { origin, isTimed, trimmedTo: old.lineage.trimmedTo, skips }
+    live.lineage = { ...live.lineage, origin, isTimed, trimmedTo: old.lineage.trimmedTo, skips }
   }
 
   /** Lets the group read the old entries after `from`. @returns what it must pass over */
