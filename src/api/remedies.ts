@@ -6,6 +6,7 @@
 
 import { nameText } from './display.ts'
 import { onParts, type Part, type Parts, sumOf } from './parts.ts'
+import { PASSED_OVER } from './retries.ts'
 import type { Outcome } from './schemas/groups.ts'
 import { type Arg, bufferOf, fieldsOf, listOf, numberOf, type Run, textOf } from './value.ts'
 
@@ -195,7 +196,8 @@ class StreamRemedies {
       if (moved === 0) missesLeft -= 1
     }
     const remaining = missesLeft === 0 || done === 0 ? 0 : wanted - done
-    return result({ done, remaining }, false, total => `Redrove ${entries(total.done)}.`)
+    const why = missesLeft === 0 ? ` ${PASSED_OVER}` : ''
+    return result({ done, remaining }, false, total => `Redrove ${entries(total.done)}.${why}`)
   }
 
   async deleteConsumer(consumer: Arg, hasPending: boolean): Promise<Result> {

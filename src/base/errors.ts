@@ -321,6 +321,14 @@ export const ERROR_TABLE = {
     advice:
       'An entry is not enough for this call, and nothing was changed. Add jobs with an `id` and name them by it and by their tenant, or list the jobs to get their current entries.',
   },
+  JOB_SUPERSEDED: {
+    word: 'ERR',
+    text: 'ERR the job is superseded',
+    grpc: 'FAILED_PRECONDITION',
+    retry: 'useless',
+    advice:
+      'A newer job has taken the id of this dead job, so a retry would break `unique` or `replace`. Remove the dead job, or add its data again.',
+  },
   NO_SUCH_JOB: {
     word: 'ERR',
     text: 'ERR no such job',

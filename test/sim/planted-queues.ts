@@ -139,8 +139,8 @@ export const queueBugs: readonly Planted[] = [
     edits: [
       {
         file: `${TABLE}/adding.ts`,
-        from: 'if (isReplaced) removeEntry(',
-        to: 'if (false) removeEntry(',
+        from: 'if (isReplaced) replaceEntry(',
+        to: 'if (false) replaceEntry(',
       },
     ],
     caughtBy: MODEL,

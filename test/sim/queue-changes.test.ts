@@ -22,7 +22,7 @@ for (const [name, outcome] of Object.entries({ ack: done(), nack: RELEASED, rene
 
 for (const [method, request, expected] of [
   ['seek', { group: 'audit', time: 0 }, null],
-  ['redrive', {}, { count: 1, nextPageToken: '' }],
+  ['redrive', {}, { count: 1, superseded: 0, nextPageToken: '' }],
   ['delete', { group: 'search' }, true],
   ['cancel', { by: 'id', name: 'later' }, true],
 ] as const)

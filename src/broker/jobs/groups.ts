@@ -1,6 +1,6 @@
 // Redrives, moves and deletes a group in all streams of its queue.
 
-import { TENANTS_LEVEL } from '../../base/level.ts'
+import { NAMESAKES_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply, text } from '../../machine/replies/reply.ts'
@@ -30,7 +30,11 @@ export type RedriveRequest = {
   /** Undefined: the oldest letters. Otherwise a page of those that are dead when their stream's turn comes. */
   readonly pageToken: string | undefined
 }
-export type Redriven = { readonly count: number; readonly nextPageToken: string }
+export type Redriven = {
+  readonly count: number /** The jobs that stay dead, because a newer job has taken their `id`. */
+  readonly superseded: number
+  readonly nextPageToken: string
+}
 
 export function redrive(
   commands: JobCommands,
@@ -39,18 +43,32 @@ export function redrive(
   done: Done<Redriven>,
 ): void {
   const isPaged = pageToken !== undefined
+  // Only a reply with a cursor counts the superseded jobs.
+  const counts = commands.ports.directory.map().level >= NAMESAKES_LEVEL
+  let superseded = 0
   const from = (index: number, cursor: string, moved: number): void => {
     const key = layout.keys[index]
     // A stream that has stopped at one of its bounds ends the page too.
-    if (key === undefined || moved >= most || (cursor !== '0' && isBegun)) {
+    if (
+      key === undefined ||
+      moved >= most ||
+      (cursor !== '0' && isBegun && (isPaged || moved > 0))
+    ) {
       const hasMore = isPaged && key !== undefined
-      done({ count: moved, nextPageToken: hasMore ? layout.qualify(index, cursor) : '' })
+      done({
+        count: moved,
+        superseded,
+        nextPageToken: hasMore ? layout.qualify(index, cursor) : '',
+      })
       return
     }
     isBegun = true
     const words = ['XGROUP', 'REDRIVE', key, group, 'COUNT', String(most - moved)]
-    commands.run(isPaged ? [...words, 'CURSOR', cursor] : words, reply => {
-      const [next = text('0'), counted = reply] = itemsOf(reply)
+    if (isPaged || counts) words.push('CURSOR', cursor)
+    if (counts) words.push('WITHSUPERSEDED')
+    commands.run(words, reply => {
+      const [next = text('0'), counted = reply, passed] = itemsOf(reply)
+      superseded += numberIn(passed)
       // A misspelt group must not pass for one without dead jobs. Released callers ask for no pages.
       const isMissing = isPaged && group !== WORKERS && isError(reply) && isQueueMissing(reply)
       const count = isMissing ? lacksGroup(group) : countIn(counted)

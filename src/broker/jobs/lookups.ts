@@ -9,6 +9,7 @@ import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import { replyBytes } from '../../machine/replies/reply-room.ts'
 import { laterKeyOf } from '../../machine/stream/delivery/companions.ts'
+import { REMOVAL_GOES_ON } from '../../machine/stream/jobs/actions.ts'
 import type { Listed } from '../../machine/stream/jobs/filter.ts'
 import { lostTrack } from '../../machine/stream/jobs/following.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
@@ -413,7 +414,15 @@ export class Lookups {
   #changeIn(index: number, action: Action, job: JobName, done: Done<boolean>): void {
     this.#commands.run(
       this.#wordsOn(action, index, job),
-      onSuccess(done, reply => done(numberIn(reply) === 1)),
+      onSuccess(done, reply => {
+        if (numberIn(reply) !== REMOVAL_GOES_ON) return done(numberIn(reply) === 1)
+        this.#changeIn(
+          index,
+          action,
+          job,
+          onSuccess(done, () => done(true)),
+        )
+      }),
     )
   }
 

@@ -2,6 +2,7 @@
 
 import { missingNames } from '../../../api/partial.ts'
 import { type Part, type Parts, sumOf } from '../../../api/parts.ts'
+import { PASSED_OVER } from '../../../api/retries.ts'
 import { entryIn, splitEntry } from '../../../base/partitions.ts'
 import { AdminServiceService as admin } from '../../../gen/slotcast/v1/admin_service.ts'
 import { GroupServiceService as groups } from '../../../gen/slotcast/v1/group_service.ts'
@@ -248,17 +249,19 @@ async function redrive(
   parts: Parts,
 ): Promise<void> {
   const count = flags.count === undefined ? Infinity : parseCount('--count', flags.count)
-  let redriven = 0
+  let [redriven, hasPassed] = [0, false]
   const step = async ({ key }: Part): Promise<number> => {
     const own = await redriveStream(cluster, { key, group }, count - redriven)
     redriven += own.redriven
+    hasPassed ||= own.hasPassed
     return own.left
   }
   const left = sumOf(await (Number.isFinite(count) ? parts.inTurn(step) : parts.each(step)))
   show(
     flags,
     { redriven, left },
-    () => `Redriven: ${redriven}. Left in the dead-letter stream: ${left}.`,
+    () =>
+      `Redriven: ${redriven}. Left in the dead-letter stream: ${left}.${hasPassed ? ` ${PASSED_OVER}` : ''}`,
   )
 }
 
@@ -266,7 +269,7 @@ async function redriveStream(
   cluster: AnyNode,
   names: Names,
   count: number,
-): Promise<{ redriven: number; left: number }> {
+): Promise<{ redriven: number; left: number; hasPassed: boolean }> {
   const dead = async () => Number((await cluster.requestLeader(groups.describe, names)).dead)
   // Entries that fail again meanwhile must not keep it going.
   const before = await dead()
@@ -283,5 +286,5 @@ async function redriveStream(
     if (moved === 0) missesLeft -= 1
     redriven += moved
   }
-  return { redriven, left: await dead() }
+  return { redriven, left: await dead(), hasPassed: redriven < wanted }
 }

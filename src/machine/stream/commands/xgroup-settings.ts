@@ -5,6 +5,7 @@ import {
   DELIVERY_LEVEL,
   JOBS_LEVEL,
   type Level,
+  NAMESAKES_LEVEL,
   PARTITIONS_LEVEL,
   SHARED_QUEUES_LEVEL,
 } from '../../../base/level.ts'
@@ -198,12 +199,23 @@ type RedriveArgs = {
   readonly count: number
   /** `first`: the cursor 0. Null: there is no cursor. */
   readonly cursor: Readonly<LetterRange> | 'first' | null
+  readonly withSuperseded: boolean
 }
 
 const REDRIVE_CURSOR_BYTES_MAX = 96
 
-/** The word of the cursor, which is the last option; 0: there is none. */
+/** Libraries of release 0.6 expect two items in the reply, so the third must be asked for. */
+function asksForSuperseded(argv: Argv): boolean {
+  return (
+    argv.count >= FIRST_OPTION + 3 &&
+    argv.is(argv.count - 1, 'WITHSUPERSEDED') &&
+    argv.is(argv.count - 3, 'CURSOR')
+  )
+}
+
+/** The word of the cursor, which is the last option with a value; 0: there is none. */
 function cursorWordOf(argv: Argv): number {
+  if (asksForSuperseded(argv)) return argv.count - 2
   return argv.count >= FIRST_OPTION + 2 && argv.is(argv.count - 2, 'CURSOR') ? argv.count - 1 : 0
 }
 
@@ -220,19 +232,21 @@ function parseRedrive(argv: Argv): RedriveArgs | ErrorReply {
   const cursor = at === 0 ? null : parseRedriveCursor(argv, at)
   const words = at === 0 ? argv.count : at - 1
   if (isError(cursor)) return cursor
-  if (words === FIRST_OPTION) return { argv, count: REDRIVE_COUNT_DEFAULT, cursor }
+  const args = { argv, cursor, withSuperseded: asksForSuperseded(argv) }
+  if (words === FIRST_OPTION) return { ...args, count: REDRIVE_COUNT_DEFAULT }
   if (words !== FIRST_OPTION + 2 || !argv.is(FIRST_OPTION, 'COUNT')) return syntaxError
   const count = parseBetween(argv, FIRST_OPTION + 1, 'COUNT', 1, limits.deliveryTasksMax)
   if (isError(count)) return cursor === null ? count : syntaxError
-  return { argv, count, cursor }
+  return { ...args, count }
 }
 
 /** The first cursor notes the last dead letter, so a caller comes to an end although entries die again. */
 function applyRedrive(
   state: Keyspace,
-  { argv, count, cursor }: RedriveArgs,
+  { argv, count, cursor, withSuperseded }: RedriveArgs,
   at: ApplyContext,
 ): Reply {
+  if (withSuperseded && at.level < NAMESAKES_LEVEL) return syntaxError
   if (cursor !== null && at.level < SHARED_QUEUES_LEVEL) return syntaxError
   if (!isUpgraded(at)) return notUpgraded
   const found = locatedGroup(state, argv)
@@ -240,20 +254,21 @@ function applyRedrive(
   const [key, name] = [argv.latin1(2), argv.latin1(3)]
   const step = stepOn(state, key, found.stream, at)
   if (cursor === null) {
-    const moved = redrive(step, name, found.group, { count, range: null })
+    const moved = redrive(step, name, found.group, { count, range: null, superseded: 0 })
     return isError(moved) ? moved : integer(moved)
   }
   const dead = state.stream(deadLetterKeyOf(key, name, found.group) ?? key)
   if (isError(dead)) return dead
-  if (dead === null || dead === found.stream) return array([text('0'), integer(0)])
+  const page = (next: string, moved: number, superseded: number): Reply =>
+    array([text(next), integer(moved), ...(withSuperseded ? [integer(superseded)] : [])])
+  if (dead === null || dead === found.stream) return page('0', 0, 0)
   const range = cursor === 'first' ? { after: MIN_ID, last: dead.topId() } : { ...cursor }
-  const moved = redrive(step, name, found.group, { count, range })
+  const wanted = { count, range, superseded: 0 }
+  const moved = redrive(step, name, found.group, wanted)
   if (isError(moved)) return moved
   const isOver = compareIds(range.after, range.last) >= 0
-  return array([
-    text(isOver ? '0' : `${formatId(range.after)}.${formatId(range.last)}`),
-    integer(moved),
-  ])
+  const next = isOver ? '0' : `${formatId(range.after)}.${formatId(range.last)}`
+  return page(next, moved, wanted.superseded)
 }
 
 export const groupSettingsCommands: readonly CommandSpec[] = [
@@ -278,7 +293,10 @@ export const groupSettingsCommands: readonly CommandSpec[] = [
     parseBeforeSharedQueues: argv => (cursorWordOf(argv) === 0 ? parseRedrive(argv) : syntaxError),
     forecast: (state, argv, _at, { cursor, count }) =>
       forecastRedrive(state, argv, count, cursor === 'first' ? MIN_ID : cursor?.after),
-    level: argv => (cursorWordOf(argv) === 0 ? DELIVERY_LEVEL : SHARED_QUEUES_LEVEL),
+    level(argv) {
+      if (asksForSuperseded(argv)) return NAMESAKES_LEVEL
+      return cursorWordOf(argv) === 0 ? DELIVERY_LEVEL : SHARED_QUEUES_LEVEL
+    },
     apply: applyRedrive,
   }),
 ]

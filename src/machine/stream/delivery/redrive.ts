@@ -1,10 +1,11 @@
 // Gives dead letters back to the group that has failed them (XGROUP REDRIVE).
 
-import { TENANTS_LEVEL } from '../../../base/level.ts'
+import { type Level, NAMESAKES_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import { isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
+import { type DeadLetter, isSuperseded } from '../jobs/superseding.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, idAt, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -13,7 +14,7 @@ import { tenantOf } from '../tenants/names.ts'
 import { deadLetterKeyOf } from './companions.ts'
 import { deliveryOf } from './due-entries.ts'
 import { PENDING_BYTES } from './growth.ts'
-import { type EntryFields, idOf, type Notes, readNotes } from './notes.ts'
+import { idOf, readNotes } from './notes.ts'
 import { trimAndReschedule } from './reschedule.ts'
 import { type DeliveryStep, stepOn } from './step.ts'
 import { append, idsExhausted, movedBytes, remove } from './target.ts'
@@ -27,25 +28,26 @@ const tooManyRedrives = fail(
   `ERR a group of this stream has not read its last ${limits.redrivesMax} redrives yet`,
 )
 
-type Letter = {
-  readonly id: StreamId
-  readonly own: EntryFields
-  readonly notes: Notes | undefined
-}
-
 /** The letters above `after` and up to `last`. A search moves `after` past those that it has looked at. */
 export type LetterRange = { after: StreamId; readonly last: StreamId }
-/** So many of the oldest letters, perhaps only in a range. */
-type Oldest = { readonly count: number; readonly range: LetterRange | null }
+/** So many of the oldest letters, perhaps only in a range. A search counts the `superseded` ones that it passes over. */
+export type Oldest = {
+  readonly count: number
+  readonly range: LetterRange | null
+  superseded: number
+}
+type OnQueue = Pick<DeliveryStep, 'state' | 'key'> & { readonly at: { readonly level: Level } }
 
-function lettersIn(
+/** It changes only `wanted` and `range`, so forecasts use it too. */
+export function lettersIn(
+  { state, key, at }: OnQueue,
   dead: Stream,
-  key: string,
   name: string,
-  count: number,
+  wanted: Oldest,
   range: LetterRange,
-): Letter[] {
-  const letters: Letter[] = []
+): DeadLetter[] {
+  const { count } = wanted
+  const letters: DeadLetter[] = []
   let searched = 0
   let bytes = 0
   let isCut = false
@@ -54,8 +56,12 @@ function lettersIn(
     if (compareIds(id, range.last) > 0) return false
     range.after = id
     const noted = readNotes({ bytes: entry.bytes, bounds: entry.bounds() })
-    if (noted?.notes.get('@key') === key && noted.notes.get('@group') === name)
-      letters.push({ id, ...noted })
+    if (noted?.notes.get('@key') === key && noted.notes.get('@group') === name) {
+      const letter = { id, ...noted }
+      if (at.level >= NAMESAKES_LEVEL && isSuperseded(state, key, name, letter))
+        wanted.superseded += 1
+      else letters.push(letter)
+    }
     searched += 1
     bytes += entry.wordBytes + entry.wordCount
     isCut = letters.length >= count || searched >= SEARCHED_MAX || bytes >= MOVED_BYTES_MAX
@@ -67,17 +73,17 @@ function lettersIn(
 
 /** The oldest letters of the group `name`. Without a range, a search that finds none goes on at the next call. */
 function findLetters(
+  step: DeliveryStep,
   dead: Stream,
-  key: string,
   name: string,
   { management }: Group,
-  { count, range }: Oldest,
-): Letter[] {
-  if (range !== null) return lettersIn(dead, key, name, count, range)
+  wanted: Oldest,
+): DeadLetter[] {
+  if (wanted.range !== null) return lettersIn(step, dead, name, wanted, wanted.range)
   const searchedTo = management?.searchedTo ?? MIN_ID
   const last = dead.topId()
   const rest = { after: compareIds(searchedTo, last) < 0 ? searchedTo : MIN_ID, last }
-  const letters = lettersIn(dead, key, name, count, rest)
+  const letters = lettersIn(step, dead, name, wanted, rest)
   if (management !== null) management.searchedTo = equalIds(rest.after, last) ? MIN_ID : rest.after
   return letters
 }
@@ -112,7 +118,7 @@ export function redrive(
   step: DeliveryStep,
   name: string,
   group: Group,
-  wanted: Oldest | Letter,
+  wanted: Oldest | DeadLetter,
 ): number | ErrorReply {
   const { state, key, stream, at } = step
   const deadKey = deadLetterKeyOf(key, name, group)
@@ -129,7 +135,7 @@ export function redrive(
   // A run of redriven entries keeps the name of its group.
   const refusal = state.shared.growth.tryTake(PENDING_BYTES + name.length)
   if (refusal !== null) return refusal
-  const letters = 'count' in wanted ? findLetters(dead, key, name, group, wanted) : [wanted]
+  const letters = 'count' in wanted ? findLetters(step, dead, name, group, wanted) : [wanted]
   for (const { id, own, notes } of letters) {
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break

@@ -5,6 +5,7 @@
 import type { Argv } from '../../../base/argv.ts'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { type IdSeries, idIn } from '../../../base/id-series.ts'
+import { NAMESAKES_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Forecasting } from '../../command.ts'
@@ -13,6 +14,7 @@ import { afterFence, hasSeries, parseSeries } from '../commands/ack-series.ts'
 import type { ReadArgs } from '../commands/read-options.ts'
 import { deadLetterKeyOf, targetKeysOf } from '../delivery/companions.ts'
 import type { Arrival } from '../delivery/due-entries.ts'
+import { lettersIn } from '../delivery/redrive.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
 import type { Group } from '../groups/group.ts'
 import { pendingIds } from '../groups/stand-in.ts'
@@ -24,6 +26,7 @@ import {
   foreseePendingJobs,
   foreseeReturningJobs,
   isOnWorkers,
+  storedTableOf,
 } from '../jobs/table/forecasts.ts'
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
@@ -167,8 +170,9 @@ export function forecastJobs(state: Keyspace, argv: Argv, at: Forecasting): void
 }
 
 function foreseeNamedJobs(state: Keyspace, argv: Argv): void {
-  if (isOnWorkers(argv))
-    foreseePendingJobs(state, argv.key(1), () => namedIds(argv), argv.is(0, 'XACK'))
+  const areDone = argv.is(0, 'XACK')
+  if (isOnWorkers(argv) || (!areDone && argv.count > 2))
+    foreseePendingJobs(state, argv.key(1), () => namedIds(argv), areDone, argv.key(2))
 }
 
 /** The entries that a command names. Of those that it renews, only the ones with progress have a record to change. */
@@ -293,12 +297,25 @@ export function forecastRedrive(
   const deadKey = group === undefined ? null : deadLetterKeyOf(key, name, group)
   const from = after ?? group?.management?.searchedTo ?? MIN_ID
   if (deadKey !== null) storedAt(state, deadKey)?.foresee({ from, count: IDS_MAX })
-  if (name !== WORKERS) return
-  foreseeReturningJobs(state, key, deadKey, dead => {
-    const ids: StreamId[] = []
-    dead.after(from, ({ ms, seq }) => ids.push({ ms, seq }) < Math.min(count, IDS_MAX))
-    return ids
-  })
+  const { level } = state.shared
+  if (name !== WORKERS && level < NAMESAKES_LEVEL) return
+  const foreseeRecords = (most: number): void =>
+    foreseeReturningJobs(state, key, deadKey, dead => {
+      const ids: StreamId[] = []
+      dead.after(from, ({ ms, seq }) => ids.push({ ms, seq }) < most)
+      return ids
+    })
+  foreseeRecords(Math.min(count, IDS_MAX))
+  const dead = storedTableOf(state, key) && state.inspect(deadKey ?? '')
+  if (level < NAMESAKES_LEVEL || dead?.type !== 'stream') return
+  // Superseded letters do not count, so the search may need the records of many more.
+  const range = { after: from, last: dead.topId() }
+  const wanted = { count, range, superseded: 0 }
+  try {
+    lettersIn({ state, key, at: { level } }, dead, name, wanted, range)
+  } finally {
+    if (wanted.superseded > 0) foreseeRecords(IDS_MAX)
+  }
 }
 
 /** For XREADGROUP. */
@@ -322,8 +339,8 @@ export function forecastGroupRead(
     if (consumer !== null && !('kind' in after))
       foreseeRows(stream, group.idsOf(consumer), after, count + 1)
   }
-  if (args.group === WORKERS)
-    for (const key of args.keys) foreseeEndedLeases(state, key, now, limits.deliveryTasksMax)
+  for (const key of args.keys)
+    foreseeEndedLeases(state, key, now, limits.deliveryTasksMax, args.group)
 }
 
 /** The entries that the group has come to before. */

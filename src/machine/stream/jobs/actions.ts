@@ -1,6 +1,11 @@
 // Retries and removes one job.
 
-import { JOURNAL_LEVEL, SHARED_QUEUES_LEVEL, TABLE_LEVEL } from '../../../base/level.ts'
+import {
+  JOURNAL_LEVEL,
+  NAMESAKES_LEVEL,
+  SHARED_QUEUES_LEVEL,
+  TABLE_LEVEL,
+} from '../../../base/level.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
@@ -18,8 +23,9 @@ import { journalsOf } from '../journal/journal.ts'
 import { placeOf } from '../journal/journals.ts'
 import { linkOf } from '../journal/parent-link.ts'
 import type { Stream } from '../stream.ts'
-import { equalIds } from '../stream-id.ts'
+import { equalIds, MIN_ID } from '../stream-id.ts'
 import { tenantAt } from '../tenants/tenant-name.ts'
+import { type EarlierSearch, searchEarlier } from './earlier-jobs.ts'
 import { WORKERS } from './format.ts'
 import type { FoundJob, JobQueue, JobSelector } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
@@ -27,7 +33,14 @@ import { keyAt } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { isTakenInTable, readRecord, shortenId } from './records.ts'
 import { removeFromFurtherGroups } from './removal.ts'
+import { isSuperseded, superseded } from './superseding.ts'
+import { JobTable } from './table/job-table.ts'
+import { namesakesOf } from './table/namesakes.ts'
+import { type EarlierJobs, newTableRecord } from './table/table-record.ts'
 import { moveJob } from './transitions.ts'
+
+/** What a removal by id replies if it has come to its bounds, and must be repeated. */
+export const REMOVAL_GOES_ON = 2
 
 const noWorkers = fail('NOGROUP the queue has no group of workers: start a worker first')
 
@@ -60,11 +73,13 @@ export function retryJob(
   if (group === null) return noWorkers
   const step = stepAt(queue, 'queue', at)
   if (job.location === 'dead') {
-    const moved = redrive(step, queue.groupName, group, {
-      id: entryId,
-      own: fields,
-      notes: job.notes,
-    })
+    const letter = { id: entryId, own: fields, notes: job.notes }
+    if (
+      at.level >= NAMESAKES_LEVEL &&
+      isSuperseded(queue.state, queue.key, queue.groupName, letter)
+    )
+      return superseded
+    const moved = redrive(step, queue.groupName, group, letter)
     return isError(moved) ? moved : moved > 0
   }
   giveBack(step, group, entryId, job.deliveries, at.now, 0)
@@ -75,6 +90,51 @@ export function retryJob(
 /** A job that runs early is due now. Its `id` must not outlast the record by which a removal frees it. */
 function rememberFromNow({ state, key, now }: JobQueue, id: string): void {
   shortenId(state, key, id, now + (readRecord(state, key, id)?.rememberMs ?? 0))
+}
+
+/** Deletes the job that `id` names, and all earlier ones with that id that are unfinished. The named one goes last. */
+export function removeNamesakes(
+  queue: JobQueue,
+  id: string,
+  at: ApplyContext,
+): boolean | typeof REMOVAL_GOES_ON {
+  const { state, key, groupName } = queue
+  const search =
+    at.level >= NAMESAKES_LEVEL && groupName === WORKERS ? searchEarlier(state, key, id) : null
+  if (search === null) return removeJob(queue, id, at)
+  const { record, jobs, rest } = search
+  let hasRemoved = false
+  for (const location of jobs) {
+    const job = queue.find(location)
+    if (!job?.fields || job.state === 'done') continue
+    removeEntry(queue, job, at)
+    hasRemoved = true
+  }
+  record.namesakes = { ...namesakesOf(record, at.now), earlier: rest }
+  JobTable.of(state, key)?.rewrite(record, at.now)
+  return rest !== null ? REMOVAL_GOES_ON : removeJob(queue, id, at) || hasRemoved
+}
+
+/** The jobs to which an id may go back. A range that begins at 0-0 is a guess, and too wide for each of many removals. */
+function searchHeirs(state: Keyspace, key: string, id: string): EarlierSearch | null {
+  const isNoted = ({ from, isOrdered }: EarlierJobs): boolean =>
+    isOrdered && !equalIds(from, MIN_ID)
+  return searchEarlier(state, key, id, isNoted)
+}
+
+/** Lets `id` name the latest job that the removed one was waiting behind. @returns false: there is none */
+function giveIdBack(queue: JobQueue, id: string, at: ApplyContext): boolean {
+  const { state, key } = queue
+  const search = at.level < NAMESAKES_LEVEL ? null : searchHeirs(state, key, id)
+  const last = search?.rest === null ? search.jobs.at(-1) : undefined
+  const heir = last && queue.find(last)
+  if (!search || !last || !heir) return false
+  const { rememberMs, namesakes, takenUntil } = search.record
+  const record = newTableRecord(id, last, rememberMs, heir.addedAt)
+  Object.assign(record, { isUnique: true, replaces: true, namesakes })
+  record.takenUntil = Math.min(record.takenUntil, takenUntil)
+  JobTable.of(state, key)?.append(record, search.record, at.now)
+  return true
 }
 
 /**
@@ -94,7 +154,9 @@ export function removeJob(queue: JobQueue, selector: JobSelector, at: ApplyConte
   const ownsId = job !== null && (job.hasRecord || isReplayed(queue, job, at))
   const id = typeof selector === 'string' ? selector : ownsId ? job.id : ''
   if (readRecord(state, key, id) === null && !isTakenInTable(state, key, id)) return job !== null
-  moveJob({ state, key, at }, { kind: 'removal', id })
+  const wasUnfinished = job !== null && job.state !== 'done' && job.state !== 'dead'
+  if (typeof selector === 'string' || !wasUnfinished || !giveIdBack(queue, id, at))
+    moveJob({ state, key, at }, { kind: 'removal', id })
   return true
 }
 
@@ -109,7 +171,19 @@ export function isReplayed({ state, key }: JobQueue, job: FoundJob, at: ApplyCon
   return record?.location === 'done' && equalIds(record.entryId, entryId)
 }
 
-export function removeEntry(queue: JobQueue, job: FoundJob, at: ApplyContext): void {
+/** Deletes the delayed job whose place the job at `by` has taken. */
+export function replaceEntry(
+  queue: JobQueue,
+  job: FoundJob,
+  by: JobLocation,
+  at: ApplyContext,
+): void {
+  if (at.level >= NAMESAKES_LEVEL && journalsOf(queue.state, queue.key)?.has(placeOf(job)))
+    moveJob(stepAt(queue, 'queue', at), { kind: 'replacement', job, by })
+  removeEntry(queue, job, at)
+}
+
+function removeEntry(queue: JobQueue, job: FoundJob, at: ApplyContext): void {
   const { location, entryId } = job
   noteDeletion(queue, job, at)
   const step = stepAt(queue, location, at)
@@ -134,6 +208,21 @@ function noteDeletion({ state, key, groupName }: JobQueue, job: FoundJob, at: Ap
   if (linkOf(entry) === null && journalsOf(state, key)?.has(placeOf(job)) !== true) return
   const step = targetOf({ state, at, budget: new TaskBudget() }, key)
   if (!isError(step)) moveJob(step, { kind: 'deletion', job, entry })
+}
+
+/** Asks for what a removal reads of the earlier jobs with `id`. @param removesAll it names the job by that id */
+export function foreseeEarlier(
+  state: Keyspace,
+  key: string,
+  id: string,
+  removesAll: boolean,
+  at: Forecasting,
+): void {
+  if (state.shared.level < NAMESAKES_LEVEL || state.table.longStreams.stored.size === 0) return
+  if (!removesAll) searchHeirs(state, key, id)
+  else
+    for (const job of searchEarlier(state, key, id)?.jobs ?? [])
+      foreseeAction(state, key, WORKERS, job, at)
 }
 
 /** Asks for what the retry or the removal of the job at `found` reads, beside its record. @returns its stream's key */

@@ -3,7 +3,7 @@
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { idOf, readNotes } from '../delivery/notes.ts'
-import { finishedTo } from '../join-plan.ts'
+import { finishedTo } from '../groups/finished.ts'
 import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MAX_ID, MIN_ID, previousId, type StreamId } from '../stream-id.ts'

@@ -13,7 +13,7 @@ import { decodeRecord, idKeyOf, ownedRecordOf, recordKeyOf } from './record.ts'
 import { presenceOf } from './record-expiry.ts'
 import { JobTable } from './table/job-table.ts'
 import { cellsKeyOf } from './table/table-key.ts'
-import type { TableRecord } from './table/table-record.ts'
+import { FORGOTTEN, type TableRecord } from './table/table-record.ts'
 
 /** The name under which `queue` has the record of the job `entry`. Only a table tells tenants apart. */
 export function recordIdOf(state: Keyspace, queue: string, entry: EntryFields): string {
@@ -103,8 +103,7 @@ export function shortenId(state: Keyspace, queue: string, id: string, until: Ms)
 /** Frees an id in the table, and forgets its job. @param record the newest of that id */
 export function forgetInTable(table: JobTable, record: TableRecord | null, now: Ms): void {
   if (record === null || (record.isGone && record.takenUntil <= now)) return
-  const emptied = { isGone: true, takenUntil: 0, worker: '', progress: '', result: '', error: '' }
-  table.rewrite(Object.assign(record, emptied), now)
+  table.rewrite(Object.assign(record, FORGOTTEN), now)
 }
 
 /** Lets the calls of XJOB WAIT for a job in the table run again. */

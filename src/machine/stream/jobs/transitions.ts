@@ -14,6 +14,7 @@
 //   pending   ack, acks           done
 //   pending   death               dead                 in the group's dead letters
 //   dead      retry               waiting              in the queue
+//   delayed   replacement         nothing              that of the new job, which takes over its signals
 //   any       deletion, removal   nothing
 //
 // A pending job is running, or waits for its next attempt. A pause follows a failure, a release, or a retry that ends a
@@ -53,6 +54,7 @@ import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
 import type { JobLocation, JobRecord } from './job-record.ts'
 import { doneJobBytes } from './latest-done.ts'
 import { locationText } from './location-text.ts'
+import { noteDeathInGroup, noteUnnamedMove } from './namesake-events.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, newRecord, recordKeyOf } from './record.ts'
@@ -130,6 +132,8 @@ type EntryEvent =
   | Death
   | Retry
   | { readonly kind: 'deletion'; readonly job: JobLocation; readonly entry: EntryFields }
+  /** Comes before the deletion of `job`. */
+  | { readonly kind: 'replacement'; readonly job: JobLocation; readonly by: JobLocation }
   /** Follows the retries of one command, if the group's replay has yet to reach an entry that died. */
   | { readonly kind: 'retries-in-replay'; readonly groupName: string; readonly group: Group }
 
@@ -197,6 +201,9 @@ export function moveJob(scope: OnQueue | OnStream, event: EntryEvent | IdEvent):
     case 'retry':
       retry(step, event)
       break
+    case 'replacement':
+      moveJournal(step, event.job, event.by)
+      break
     case 'deletion':
       endJournal(step, event.job, true)
       tellParent(step, event.entry, () => REMOVED)
@@ -251,13 +258,12 @@ function enterQueue(
   // A schedule keeps its entry, and what arrives is a copy.
   if (!recurs) trailFor(step, entry)?.noteArrival(location, from, entryId, step.stream.firstId())
   if (!recurs) moveJournal(step, { location, entryId: from }, { location: 'queue', entryId })
-  if (step.at.level >= JOBS_LEVEL)
-    update(step, entry, { location, entryId: from }, record =>
-      Object.assign(
-        record,
-        newRecord({ location: 'queue', entryId }, record.rememberMs, record.addedAt),
-      ),
-    )
+  if (step.at.level < JOBS_LEVEL) return
+  const to = { location: 'queue', entryId } as const
+  const record = update(step, entry, { location, entryId: from }, record =>
+    Object.assign(record, newRecord(to, record.rememberMs, record.addedAt)),
+  )
+  if (record === null) noteUnnamedMove(step, entry, to)
 }
 
 /** No trail covers backlogs, so a job without an `id` gets a record, which lasts as long as the job. */
@@ -277,7 +283,9 @@ function passBacklog(
     return
   }
   if (id !== '' && !isAnonymous(id)) tenantsOf(stream).hasMovedIds = true
-  update(step, entry, first, record => Object.assign(record, { location, entryId }))
+  const to = { location, entryId }
+  if (update(step, entry, first, record => Object.assign(record, to)) === null)
+    noteUnnamedMove(step, entry, to)
 }
 
 /** @param from when the record's time to live begins */
@@ -405,13 +413,15 @@ function noteLatest(step: DeliveryStep, id: string, endedAt: Ms, entryId: Stream
 }
 
 function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: Death): void {
+  if (!hasJobs(step, group)) noteDeathInGroup(step, entry, entryId, letterId)
   if (!hasJobs(step, group) || !group.pending.seek(entryId)) return
   trailFor(step, entry)?.noteDeath(entryId, letterId)
-  update(step, entry, { location: 'queue', entryId }, record => {
+  const named = update(step, entry, { location: 'queue', entryId }, record => {
     noteEnd(step, group, record, attempt)
     record.location = 'dead'
     record.entryId = letterId
   })
+  if (named === null) noteUnnamedMove(step, entry, { location: 'dead', entryId: letterId })
   moveJournal(step, { location: 'queue', entryId }, { location: 'dead', entryId: letterId })
   tellParent(step, entry, () => ({ state: 'dead', text: attempt.reason }))
 }

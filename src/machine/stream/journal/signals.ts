@@ -1,13 +1,15 @@
 // Gives a job a signal. The job may be anywhere: the cell stays until its handler asks for it.
 
+import { NAMESAKES_LEVEL } from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import { TaskBudget } from '../delivery/step.ts'
 import { targetOf } from '../delivery/target.ts'
 import { isReplayed } from '../jobs/actions.ts'
+import { searchEarlier } from '../jobs/earlier-jobs.ts'
 import { WORKERS } from '../jobs/format.ts'
-import type { FoundJob, JobQueue } from '../jobs/job-queue.ts'
+import type { FoundJob, JobQueue, JobSelector } from '../jobs/job-queue.ts'
 import type { JobLocation } from '../jobs/job-record.ts'
 import { inspectStreamAt } from '../jobs/queue-keys.ts'
 import { JobTable } from '../jobs/table/job-table.ts'
@@ -27,10 +29,48 @@ export const noSuchJob = fail('ERR no such job: the queue does not know it, or i
 const isSchedule = fail('ERR no such job: a schedule takes no signal, only the jobs that it adds')
 
 /** The name and the value are latin1 text. */
+type Signal = { readonly name: string; readonly value: string }
+
+/**
+ * A signal by id also goes to the earlier jobs that `replace` has lined up before the named one. Otherwise they would
+ * wait for it for ever, and the named one behind them.
+ */
+export function signalJobs(
+  queue: JobQueue,
+  selector: JobSelector,
+  signal: Signal,
+  at: ApplyContext,
+): SignalOutcome | ErrorReply {
+  let outcome = signalJob(queue, queue.find(selector), signal, at)
+  if (typeof selector !== 'string' || at.level < NAMESAKES_LEVEL) return outcome
+  if (outcome !== 'accepted' && outcome !== noSuchJob) return outcome
+  for (const location of linedUpBefore(queue.state, queue.key, selector)) {
+    const own = signalJob(queue, queue.find(location), signal, at)
+    if (outcome === noSuchJob || (isError(own) && own !== noSuchJob)) outcome = own
+  }
+  return outcome
+}
+
+function linedUpBefore(state: Keyspace, queue: string, id: string): readonly JobLocation[] {
+  return searchEarlier(state, queue, id, ({ isOrdered }) => isOrdered)?.jobs ?? []
+}
+
+/** Asks for what `signalJobs` reads of the earlier jobs with `id`. */
+export function foreseeEarlierSignals(
+  state: Keyspace,
+  queue: string,
+  id: string,
+  name: string,
+): void {
+  if (state.shared.level < NAMESAKES_LEVEL || state.table.longStreams.stored.size === 0) return
+  for (const job of linedUpBefore(state, queue, id))
+    Journal.at(state, queue, placeOf(job))?.foresee(name)
+}
+
 export function signalJob(
   queue: JobQueue,
   job: FoundJob | null,
-  { name, value }: { readonly name: string; readonly value: string },
+  { name, value }: Signal,
   at: ApplyContext,
 ): SignalOutcome | ErrorReply {
   const { state, key } = queue

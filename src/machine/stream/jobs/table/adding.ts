@@ -1,5 +1,6 @@
 // Adds a job whose id goes into the table: `XADD … JOB ms TABLE`.
 
+import { NAMESAKES_LEVEL } from '../../../../base/level.ts'
 import { type ApplyContext, type Forecasting, isError } from '../../../command.ts'
 import { deleteKey } from '../../../keys/commands/deletion.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
@@ -8,7 +9,7 @@ import type { EntryFields } from '../../delivery/notes.ts'
 import { foreseeCancel, storedAt } from '../../extents/forecasts.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
 import { scopedIdOf } from '../../tenants/names.ts'
-import { removeEntry } from '../actions.ts'
+import { replaceEntry } from '../actions.ts'
 import { follow } from '../following.ts'
 import { WORKERS } from '../format.ts'
 import { type FoundJob, JobQueue } from '../job-queue.ts'
@@ -27,6 +28,7 @@ import { idKeyOf } from '../record.ts'
 import { inspectRecord, isOfTwin, isTakenIn, readRecord, stringsOf } from '../records.ts'
 import { foreseeRecord, storedTableOf } from './forecasts.ts'
 import { JobTable } from './job-table.ts'
+import { inheritedBy } from './namesakes.ts'
 import { tableKeyOf } from './table-key.ts'
 import { newTableRecord, type TableRecord } from './table-record.ts'
 
@@ -80,7 +82,7 @@ export class TableAdd {
     if (added.kind !== 'id') return added
     const first: JobLocation = { location, entryId: added.id }
     const isReplaced = replaces && job?.location === 'later'
-    if (isReplaced) removeEntry(queue as JobQueue, job, this.#at)
+    if (isReplaced) replaceEntry(queue as JobQueue, job, first, this.#at)
     this.#write(first, former, isReplaced)
     this.#noteRequest(first, answered)
     return array([locationReply(first), isReplaced ? REPLACED : ZERO])
@@ -117,6 +119,10 @@ export class TableAdd {
     record.replaces = replaces
     record.takenUntil = Math.max(isUnique ? 0 : takenUntil, earlier > now ? earlier : 0)
     record.keptUntil = readyAt + rememberMs
+    if (this.#at.level >= NAMESAKES_LEVEL) {
+      const named = recordKey !== null ? readRecord(state, key, id) : former?.isGone ? null : former
+      record.namesakes = inheritedBy(state, key, record, former, isReplaced ? null : named)
+    }
     for (const own of [idKey, recordKey]) if (own !== null) deleteKey(state, own)
     this.#append(record, former)
   }

@@ -98,7 +98,7 @@ function streamAt(state: Keyspace, key: string | null): Stream | null {
 }
 
 /**
- * For entries of `queue` that move or end if they are pending in `workers`. A count makes one a series.
+ * For entries of `queue` that move or end if they are pending in the group `name`. A count makes one a series.
  *
  * @param areDone they are acknowledged, which changes no record of a job without an `id`
  */
@@ -107,10 +107,11 @@ export function foreseePendingJobs(
   queue: string,
   named: () => Iterable<StreamId & { readonly count?: number }>,
   areDone = false,
+  name = WORKERS,
 ): void {
   const table = storedTableOf(state, queue)
   const stream = table && streamAt(state, queue)
-  const pending = stream?.groups.get(WORKERS)?.pending
+  const pending = stream?.groups.get(name)?.pending
   if (!table || !stream || pending === undefined) return
   const ahead = new RecordsAhead(table)
   const idAt = (entryId: StreamId): string => {
@@ -134,14 +135,22 @@ export function foreseePendingJobs(
   }
 }
 
-/** For the jobs of `queue` whose leases have ended. */
-export function foreseeEndedLeases(state: Keyspace, queue: string, now: Ms, most: number): void {
-  foreseePendingJobs(state, queue, () => {
-    const group = streamAt(state, queue)?.groups.get(WORKERS)
-    const lease = group?.management?.settings.lease ?? 0
-    if (group === undefined || lease === 0) return []
-    return Array.from(group.order.leases(0, now - lease, most), ({ id }) => id)
-  })
+/** For the jobs of `queue` whose leases have ended. @param only absent: in all groups */
+export function foreseeEndedLeases(
+  state: Keyspace,
+  queue: string,
+  now: Ms,
+  most: number,
+  only?: string,
+): void {
+  if (storedTableOf(state, queue) === null) return
+  for (const [name, group] of streamAt(state, queue)?.groups.managed ?? []) {
+    const lease = group.management?.settings.lease ?? 0
+    if (lease === 0 || name !== (only ?? name)) continue
+    const ended = (): StreamId[] =>
+      Array.from(group.order.leases(0, now - lease, most), ({ id }) => id)
+    foreseePendingJobs(state, queue, ended, false, name)
+  }
 }
 
 /** For entries of the companion stream `key` that return to `queue`. */

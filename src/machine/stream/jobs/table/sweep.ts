@@ -3,6 +3,7 @@
 // The sweep drops records from the front, and stops at the first one that is needed. So a queue with one period copies
 // nothing. It is *forced* when much garbage waits behind such records, and then appends them again.
 
+import { NAMESAKES_LEVEL } from '../../../../base/level.ts'
 import type { Ms } from '../../../../base/types.ts'
 import { CellNeeds } from '../../journal/needs.ts'
 import type { Stream } from '../../stream.ts'
@@ -13,8 +14,9 @@ import type { Generation } from './generation.ts'
 import { HASH_END } from './hash-rows.ts'
 import type { JobIndex } from './job-index.ts'
 import { type JobTable, LOOK_MS, UNSEEN_MS_MAX } from './job-table.ts'
+import { renewedNamesakes } from './namesakes.ts'
 import { cellsKeyOf } from './table-key.ts'
-import { expiryOf, isFinished, recordAt, type TableRecord } from './table-record.ts'
+import { expiryOf, FORGOTTEN, isFinished, recordAt, type TableRecord } from './table-record.ts'
 
 /** All bounds here decide the state, so they change only with a level. Tests lower these for all replicas alike. */
 export const sweepLimits = { stepRecords: 2_048, garbageMin: 1_024 }
@@ -105,7 +107,10 @@ export function sweep(table: JobTable, queue: string, now: Ms): void {
       index.looksAt = Math.min(Math.max(need.looksAt, now + LOOK_MS), now + UNSEEN_MS_MAX)
       break
     }
-    if (need !== null) table.rewrite(record, now)
+    const mayBeAsked = isNewest && need === null && state.shared.level >= NAMESAKES_LEVEL
+    const namesakes = mayBeAsked ? renewedNamesakes(state, queue, record, now) : null
+    if (namesakes !== null) table.rewrite({ ...record, ...FORGOTTEN, namesakes }, now)
+    else if (need !== null) table.rewrite(record, now)
     else if (isCurrent) index.generationOf(place as StreamId).count(record.expirySecond, -1, now)
     const isDropped = need === null && isNewest && !isFinished(record)
     if (isDropped && cells === null) wakeWaiters(state, queue, record.id)

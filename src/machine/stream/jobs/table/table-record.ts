@@ -2,7 +2,8 @@
 //
 //   record := varint sequence of the entry, body
 //   body   := varint flags, varint time of writing, varint time of the entry, [ID of the first entry], varint x 2,
-//             time x 5, text x 4, [tenant of the backlog]
+//             time x 5, text x 4, [tenant of the backlog], [namesakes]
+//   namesakes := varint 0: no earlier jobs, 1: unordered, 2: ordered; [ID x 2], time x 3     (from NAMESAKES_LEVEL on)
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
 // The numbers, times and texts are in the order of `TableRecord`. The jobs of a batch have equal bodies
@@ -30,14 +31,34 @@ const FLAG = {
   replaces: 256,
   inBacklog: 512,
   wasInBacklog: 1_024,
+  namesakes: 2_048,
 } as const
 const LOCATION_BITS = 3
 const NAMES = 'idrecord'
 /** All that a record has beside its texts, at most. */
-const NUMBERS_BYTES_MAX = 192 + TENANT_BYTES_MAX
+const NUMBERS_BYTES_MAX = 272 + TENANT_BYTES_MAX
 const TIME_END = 2 ** 50
 /** A longer result is copied only when it is used. */
 const EAGER_RESULT_BYTES_MAX = 16 * 1024
+
+/** The unfinished jobs that have had an id before its present job. Their entries have IDs from `from` to `to`. */
+export type EarlierJobs = {
+  readonly from: StreamId
+  readonly to: StreamId
+  /** All were added with `replace`, so none is delayed, and they end in the order of their adds. */
+  readonly isOrdered: boolean
+}
+
+/** What a record knows of the other jobs with its id (namesakes.ts). A time of 0 means none. */
+export type Namesakes = {
+  readonly earlier: EarlierJobs | null
+  /** When a job with this id has last become a dead letter that the record does not name. */
+  readonly diedAt: Ms
+  /** When an earlier job with `unique` or `replace` was last added. */
+  readonly takenAt: Ms
+  /** The record stays until then for the sake of its namesakes. */
+  readonly keptUntil: Ms
+}
 
 export type TableRecord = Omit<JobRecord, 'rememberMs'> & {
   /** The job's `id`, or the name of a request. */
@@ -59,6 +80,7 @@ export type TableRecord = Omit<JobRecord, 'rememberMs'> & {
   takenUntil: Ms
   /** When a done job is forgotten. Any other is known for as long as its entry exists. */
   keptUntil: Ms
+  namesakes: Namesakes | null
   /** Its own entry in the table; null: it is not stored yet. */
   readonly place: StreamId | null
   /** What `expirySecondOf` gave when it was stored. */
@@ -95,14 +117,21 @@ export function newTableRecord(
     progress: '',
     result: '',
     error: '',
+    namesakes: null,
     place: null,
     expirySecond: 0,
   }
 }
 
+/** What changes in the record of a job that is forgotten. */
+export const FORGOTTEN = {
+  ...{ isGone: true, takenUntil: 0 },
+  ...{ worker: '', progress: '', result: '', error: '' },
+} as const
+
 /** When nothing needs the record any more, unless its job still exists. */
-export function expiryOf({ isGone, takenUntil, keptUntil }: TableRecord): Ms {
-  return isGone ? takenUntil : Math.max(takenUntil, keptUntil)
+export function expiryOf({ isGone, takenUntil, keptUntil, namesakes }: TableRecord): Ms {
+  return Math.max(takenUntil, isGone ? 0 : keptUntil, namesakes?.keptUntil ?? 0)
 }
 
 export function isFinished({ isGone, location }: TableRecord): boolean {
@@ -146,6 +175,7 @@ export function fieldsOfRecord(record: TableRecord): Argv {
   at = writeText(bytes, writeVarint(bytes, at, error.length), error)
   const tenant = tenantAt(record.location) ?? tenantAt(first.location)
   if (tenant !== null) at = writeText(bytes, writeVarint(bytes, at, tenant.length), tenant)
+  if (record.namesakes !== null) at = writeNamesakes(bytes, at, record.namesakes, writtenAt)
   argv.reset(4)
   argv.push(0, 2)
   argv.push(NAMES.length, start)
@@ -164,8 +194,28 @@ function flagsOf(record: TableRecord): number {
     (record.replaces ? FLAG.replaces : 0) |
     (record.first.location === 'later' ? FLAG.wasDelayed : 0) |
     (record.isRequest ? FLAG.request : 0) |
-    (record.isCopy ? FLAG.copy : 0)
+    (record.isCopy ? FLAG.copy : 0) |
+    (record.namesakes === null ? 0 : FLAG.namesakes)
   )
+}
+
+function writeNamesakes(bytes: Buffer, start: number, namesakes: Namesakes, writtenAt: Ms): number {
+  const { earlier, diedAt, takenAt, keptUntil } = namesakes
+  let at = writeVarint(bytes, start, earlier === null ? 0 : 1 + Number(earlier.isOrdered))
+  for (const { ms, seq } of earlier === null ? [] : [earlier.from, earlier.to])
+    at = writeVarint(bytes, writeVarint(bytes, at, ms), seq)
+  for (const time of [diedAt, takenAt, keptUntil]) at = writeTime(bytes, at, time, writtenAt)
+  return at
+}
+
+function readNamesakes(reader: Reader, writtenAt: Ms): Namesakes {
+  const kind = reader.count()
+  return {
+    earlier: kind === 0 ? null : { from: readId(reader), to: readId(reader), isOrdered: kind > 1 },
+    diedAt: readTime(reader, writtenAt),
+    takenAt: readTime(reader, writtenAt),
+    keptUntil: readTime(reader, writtenAt),
+  }
 }
 
 function writeTime(bytes: Buffer, at: number, time: Ms, writtenAt: Ms): number {
@@ -266,6 +316,7 @@ function decode(
     progress: reader.latin1(),
     result: '',
     error: '',
+    namesakes: null,
     place,
     expirySecond: 0,
   }
@@ -278,6 +329,7 @@ function decode(
     if ((flags & FLAG.wasInBacklog) !== 0)
       Object.assign(record.first, { location: backlogLocationOf(tenant) })
   }
+  if ((flags & FLAG.namesakes) !== 0) record.namesakes = readNamesakes(reader, writtenAt)
   record.expirySecond = expirySecondOf(record)
   const { rememberMs } = record
   const fits = writtenAt < TIME_END && rememberMs > 0 && rememberMs <= limits.durationMsMax

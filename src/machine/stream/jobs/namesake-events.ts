@@ -1,0 +1,57 @@
+// What the life of a job means for a record that does not name it (table/namesakes.ts). Only transitions.ts calls these.
+
+import { NAMESAKES_LEVEL } from '../../../base/level.ts'
+import { type EntryFields, findValue } from '../delivery/notes.ts'
+import type { DeliveryStep } from '../delivery/step.ts'
+import type { StreamId } from '../stream-id.ts'
+import { scopedIdOf } from '../tenants/names.ts'
+import { JOB_FIELDS, jobIdOf } from './format.ts'
+import type { JobLocation } from './job-record.ts'
+import { stringsOf } from './records.ts'
+import { isUniqueOrReplaces } from './superseding.ts'
+import { JobTable, LOOK_MS } from './table/job-table.ts'
+import { namesakesOf, withDeath, withEarlier } from './table/namesakes.ts'
+import { newTableRecord, type TableRecord } from './table/table-record.ts'
+
+type OnQueue = Pick<DeliveryStep, 'state' | 'key' | 'at'>
+
+/** The job `entry` is now at `to`, and no record in the table has followed it. */
+export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocation): void {
+  const { state, key, at } = queue
+  if (at.level < NAMESAKES_LEVEL || jobIdOf(entry) === '') return
+  const [table, id] = [JobTable.of(state, key), scopedIdOf(entry)]
+  const record = table?.find(id, false, true) ?? null
+  if (record === null || stringsOf(state, key, id).recordKey !== null) return
+  const known = namesakesOf(record, at.now)
+  record.namesakes =
+    to.location === 'dead'
+      ? withDeath(known, to.entryId)
+      : withEarlier(known, to.entryId, findValue(entry, JOB_FIELDS.replace) >= 0)
+  table?.rewrite(record, at.now)
+}
+
+/** The job `entry` has died in an additional group. The record of its id must last as long as that dead letter. */
+export function noteDeathInGroup(
+  queue: OnQueue,
+  entry: EntryFields,
+  entryId: StreamId,
+  letterId: StreamId,
+): void {
+  const { state, key, at } = queue
+  if (at.level < NAMESAKES_LEVEL || jobIdOf(entry) === '') return
+  const id = scopedIdOf(entry)
+  const table = isUniqueOrReplaces(entry)
+    ? JobTable.open(state, key, at, at.now + LOOK_MS)
+    : JobTable.of(state, key)
+  const former = table?.find(id, false, true) ?? null
+  const record = former ?? forgottenRecordOf(id, entryId, at.now)
+  record.namesakes = withDeath(namesakesOf(record, at.now), letterId)
+  if (former === null) table?.append(record, null, at.now)
+  else table?.rewrite(record, at.now)
+}
+
+/** A group may be so far behind `workers` that the record of its job has expired. */
+function forgottenRecordOf(id: string, entryId: StreamId, now: number): TableRecord {
+  const record = newTableRecord(id, { location: 'queue', entryId }, 1, now)
+  return { ...record, isGone: true, takenUntil: 0, addedAt: 0 }
+}
