@@ -25,6 +25,9 @@ test('a parked job shows its steps, links to its children, and takes a signal', 
       const click = (name: string) => page.getByRole('link', { name, exact: true }).first().click()
       const steps = () => cells(section(page, 'Steps'), 'Kind', 'State', 'Value')
       await settles(() => cells(section(page, 'Jobs'), 'Waits for'), [['approval']])
+      await page.getByLabel('Parked jobs').selectOption('Not parked')
+      await settles(() => section(page, 'Jobs').locator('.id a').count(), 0)
+      await page.getByLabel('Parked jobs').selectOption('Only parked')
       await section(page, 'Jobs').locator('.id a').click()
       await settles(steps, [
         ['step', 'done', '"<b>3 parts</b>"'],
@@ -47,6 +50,11 @@ test('a parked job shows its steps, links to its children, and takes a signal', 
       await press(page, 'Signal')
       await submit(page, { Signal: 'approval', Value: 'false' })
       await page.getByText(/already has another value/).waitFor()
+    })
+    await stage.visit('queues', async page => {
+      await press(page, 'Create a queue')
+      await submit(page, { Name: 'imports' })
+      await page.getByText(/the queue imports exists/i).waitFor()
     })
   }),
 )

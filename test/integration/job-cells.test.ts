@@ -73,6 +73,19 @@ test('operators follow a family both ways, and signal its parent', { timeout: 12
     assert.match(dead, /^[^\n]*\n.*:1 .* i-7 in imports .*bad row.*\n$/)
     assert.equal(offered(childShown, 'Its parent'), 'job imports i-7 --tenant acme')
 
+    const isParked = async (parked: boolean) =>
+      (await api.ask('listJobs', { params, query: { state: 'delayed', parked } })).jobs.length
+    assert.deepEqual([await isParked(true), await isParked(false)], [1, 0])
+    const removal = { params, body: { state: 'delayed', filter: {} } } as const
+    assert.equal((await api.ask('removeMatchingJobs', removal)).removed, 0)
+    const [parked, others, removed] = await Promise.all([
+      ctl('jobs imports delayed --parked'),
+      ctl('jobs imports delayed --no-parked'),
+      ctl('remove-jobs imports delayed --yes'),
+    ])
+    assert.deepEqual([parked.includes('i-7'), others.includes('i-7')], [true, false])
+    assert.equal(removed, 'Removed 0 jobs.\n')
+
     const send = offered(shown, 'To send approval')
     assert.equal(await ctl(send), 'The job has the signal.\n')
     const refusals = await Promise.all([
