@@ -246,6 +246,9 @@ export const RetryDead = z.strictObject({
 
 export const RetriedDead = z.object({
   retried: Count.describe('It may be 0 although more steps follow.'),
+  superseded: Count.optional().describe(
+    'How many jobs stay dead, because a newer job has taken their id. Absent if there are none.',
+  ),
   next: z.string().nullable().describe('The value of `after` for the next step.'),
 })
 

@@ -2,7 +2,7 @@
 //
 // Each job gets a command of its own. That has the filter too, because the job may have changed since it was listed.
 
-import { KEEPING_LEVEL, type Level } from '../../base/level.ts'
+import { KEEPING_LEVEL } from '../../base/level.ts'
 import { isError } from '../../machine/command.ts'
 import { type ErrorReply, fail, type Reply } from '../../machine/replies/reply.ts'
 import type { JobState } from '../../machine/stream/jobs/format.ts'
@@ -30,7 +30,12 @@ export type MatchRequest = {
   readonly group?: string | undefined
   readonly pageToken?: string | undefined
 }
-export type Matched = { readonly count: number; readonly nextPageToken: string }
+export type Matched = {
+  readonly count: number
+  /** The jobs that stay dead, because a newer job has taken their `id`. */
+  readonly superseded: number
+  readonly nextPageToken: string
+}
 
 export function matchFault({ action, state, group }: MatchRequest): ErrorReply | null {
   if (state === 'dead') return null
@@ -39,8 +44,9 @@ export function matchFault({ action, state, group }: MatchRequest): ErrorReply |
 }
 
 /** Whoever clears what is scheduled does not mean the jobs that are half done, so a removal must ask for those. */
-function filterOf({ action, state, filter }: MatchRequest, level: Level): Filter {
-  const sparesParked = action === 'REMOVE' && state === 'delayed' && level >= KEEPING_LEVEL
+function filterOf({ action, state, filter }: MatchRequest, { ports }: JobCommands): Filter {
+  const sparesParked =
+    action === 'REMOVE' && state === 'delayed' && ports.directory.map().level >= KEEPING_LEVEL
   return sparesParked ? { ...filter, parked: filter.parked ?? false } : filter
 }
 
@@ -52,14 +58,14 @@ export function changeMatching(
 ): void {
   const { action, state, group, pageToken } = request
   const { ports, caller } = commands
-  const filter = filterOf(request, ports.directory.map().level)
+  const filter = filterOf(request, commands)
   const options = [...filterWords(filter), ...groupWords(group)]
   const { first, end } = streamsFor(layout, filter)
-  let [count, rounds] = [0, 0]
+  let [count, superseded, rounds] = [0, 0, 0]
   const finish: Done<string> = outcome => {
     if (count > 0)
       ports.audit(caller, ['XJOB', action, layout.name, 'IF', state, ...options], count)
-    done(isError(outcome) ? outcome : { count, nextPageToken: outcome })
+    done(isError(outcome) ? outcome : { count, superseded, nextPageToken: outcome })
   }
   const round = (index: number, cursor: string): void => {
     const key = index < end ? layout.keys[index] : undefined
@@ -79,8 +85,10 @@ export function changeMatching(
     const all = jobs.map(job => ['XJOB', action, key, ...nameOf(job), 'IF', state, ...options])
     runAll(commands, all, replies => {
       count += replies.reduce((sum, reply) => sum + numberIn(reply), 0)
+      const errors = replies.filter(isError).filter(each => reasonOf(each) !== 'JOB_SUPERSEDED')
+      superseded += replies.filter(isError).length - errors.length
       // A job that has left its entry needs an id. It has then left its state too, unless a refill has moved it.
-      const error = replies.filter(isError).find(each => reasonOf(each) !== 'JOB_NEEDS_ID')
+      const error = errors.find(each => reasonOf(each) !== 'JOB_NEEDS_ID')
       const isRefilled = jobs.some(
         (job, i) => numberIn(replies[i]) === 0 && tenantAt(textIn(job.get('entry'))) !== null,
       )

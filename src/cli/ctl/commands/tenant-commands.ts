@@ -1,5 +1,6 @@
 // The commands of `slotcast ctl` for the tenants of a queue, and for all jobs that fit a filter.
 
+import { supersededText } from '../../../api/retries.ts'
 import { TENANTS_LEVEL } from '../../../base/level.ts'
 import { counted } from '../../../base/readable.ts'
 import { JobFilter, JobState, TenantSettings } from '../../../gen/slotcast/v1/job.ts'
@@ -143,7 +144,7 @@ async function changeMatching(
       `All ${name} jobs of ${shownName(queue)}${inGroup}${filterWords(filter)} would be deleted`,
       'nothing was deleted',
     )
-  let count = 0
+  let [count, superseded] = [0, 0]
   let pageToken = ''
   do {
     // A page is not repeated, since the count would then be wrong.
@@ -156,8 +157,10 @@ async function changeMatching(
       )
     })
     count += page.count
+    superseded += 'superseded' in page ? Number(page.superseded) : 0
     pageToken = page.nextPageToken
   } while (pageToken !== '')
   const verb = done === 'removed' ? 'Removed' : 'Retried'
-  show(flags, { [done]: count }, () => `${verb} ${counted(count, 'job')}.`)
+  const facts = { [done]: count, ...(superseded > 0 && { superseded }) }
+  show(flags, facts, () => `${verb} ${counted(count, 'job')}.${supersededText(superseded)}`)
 }

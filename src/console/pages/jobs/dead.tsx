@@ -47,7 +47,7 @@ export function DeadJobs({
     own > 0 &&
     filter === null &&
     of.may.includes(isUpgraded ? 'retryDeadJobs' : 'redriveDeadLetters')
-  const steps = (): AsyncIterable<number> =>
+  const steps = (): AsyncIterable<Step> =>
     isUpgraded ? byCursor(queue, group) : byCount(queue, group, own)
   return (
     <>
@@ -111,27 +111,30 @@ export function DeadJobsOf(props: {
   )
 }
 
-/** Yields how many jobs each step has retried. */
-async function* byCursor(key: Bytes, group: string): AsyncIterable<number> {
+async function* byCursor(key: Bytes, group: string): AsyncIterable<Step> {
   for (let after: string | null = ''; after !== null;) {
     const body: { after: string } = { after }
-    const { retried, next } = await call('retryDeadJobs', { key }, { query: { group }, body })
-    yield retried
+    const { retried, superseded, next } = await call(
+      'retryDeadJobs',
+      { key },
+      { query: { group }, body },
+    )
+    yield { count: retried, superseded }
     after = next
   }
 }
 
 /** Older clusters have no cursor. The steps end after as many jobs as were dead, since jobs may die again. */
-async function* byCount(key: Bytes, group: string, dead: number): AsyncIterable<number> {
+async function* byCount(key: Bytes, group: string, dead: number): AsyncIterable<Step> {
   for (let left = dead; left > 0;) {
     const body = { count: left }
     const { done, remaining } = await call('redriveDeadLetters', { key, group }, { body })
-    yield done
+    yield { count: done }
     left = done > 0 && remaining > 0 ? left - done : 0
   }
 }
 
-function retryAll(group: string, dead: number, steps: () => AsyncIterable<number>): Action {
+function retryAll(group: string, dead: number, steps: () => AsyncIterable<Step>): Action {
   return {
     title: `Retry ${counted(dead, 'dead job')}`,
     says: `They go back to the waiting jobs of the group ${shortName(group)}, oldest first. Fix the cause first, or they will fail again. Keep this page open until it tells the result.`,

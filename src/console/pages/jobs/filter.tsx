@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { Result } from '../../../api/operations.ts'
+import { supersededText } from '../../../api/retries.ts'
 import type { Bytes } from '../../../api/schemas/common.ts'
 import type { Job, JobQueue, Listed } from '../../../api/schemas/jobs.ts'
 import { type Action, ActionButton } from '../../parts/action.tsx'
@@ -135,7 +136,7 @@ function changeAll(id: keyof typeof CHANGES, { queue, state, group, filter }: Ma
   const sparesParked =
     id === 'removeMatchingJobs' && state === 'delayed' && filter.parked === undefined
   const spared = sparesParked ? ' Parked jobs stay, from cluster version 17 on.' : ''
-  async function* steps(): AsyncIterable<number> {
+  async function* steps(): AsyncIterable<Step> {
     for (let after: string | null = ''; after !== null;) {
       const body = { state: state as Job['state'], filter }
       const step: Result<typeof id> = await call(
@@ -143,7 +144,7 @@ function changeAll(id: keyof typeof CHANGES, { queue, state, group, filter }: Ma
         { key: queue },
         { query: { group }, body: { ...body, after } },
       )
-      yield 'removed' in step ? step.removed : step.retried
+      yield 'removed' in step ? { count: step.removed } : { ...step, count: step.retried }
       after = step.next
     }
   }
@@ -156,11 +157,15 @@ function changeAll(id: keyof typeof CHANGES, { queue, state, group, filter }: Ma
   }
 }
 
-/** Tells the progress of a change of many jobs. @param steps yields how many each step has changed */
-export async function runSteps(done: string, steps: AsyncIterable<number>): Promise<string> {
-  let total = 0
+/** How many jobs one step has changed, and how many it has left dead. */
+export type Step = { readonly count: number; readonly superseded?: number | undefined }
+
+/** Tells the progress of a change of many jobs. */
+export async function runSteps(done: string, steps: AsyncIterable<Step>): Promise<string> {
+  let [total, left] = [0, 0]
   try {
-    for await (const count of steps) {
+    for await (const { count, superseded = 0 } of steps) {
+      left += superseded
       total += count
       showNotice(`${done} ${counted(total, 'job')} so far…`)
     }
@@ -169,5 +174,5 @@ export async function runSteps(done: string, steps: AsyncIterable<number>): Prom
     const { status, message } = asRequestError(error)
     throw new RequestError(status, `it stopped after ${counted(total, 'job')}: ${message}`)
   }
-  return `${done} ${counted(total, 'job')}.`
+  return `${done} ${counted(total, 'job')}.${supersededText(left)}`
 }

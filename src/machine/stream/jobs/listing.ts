@@ -4,7 +4,7 @@ import { scheduleCountIn } from '../delivery/delaying.ts'
 import { figuresOf, lagCounter } from '../delivery/figures.ts'
 import { bytesOfWords, type EntryFields } from '../delivery/notes.ts'
 import { storyBytes } from '../delivery/story.ts'
-import { finishedTo } from '../join-plan.ts'
+import { finishedTo } from '../groups/finished.ts'
 import type { StreamEntry } from '../stream.ts'
 import {
   compareIds,

@@ -139,6 +139,14 @@ export async function deleteQueue(
   return { deleted: Number(isDeleted) }
 }
 
+function retriedIn({ count, superseded, nextPageToken }: Redriven): {
+  retried: number
+  superseded?: number
+  next: string | null
+} {
+  return { retried: count, ...(superseded > 0 && { superseded }), next: nextPageToken || null }
+}
+
 function changeMatching(
   action: MatchRequest['action'],
   {
@@ -205,16 +213,13 @@ export const jobHandlers = {
 
   async retryDeadJobs({ commands, params, query: { group }, body: { after = '' } }) {
     const request = { queue: utf8(params.key), group, count: RETRIED_PER_STEP, pageToken: after }
-    const { count, nextPageToken } = await commands.changeJobs<Redriven>((jobs, caller, done) =>
+    const page = await commands.changeJobs<Redriven>((jobs, caller, done) =>
       jobs.redrive(caller, request, done),
     )
-    return { retried: count, next: nextPageToken || null }
+    return retriedIn(page)
   },
 
-  async retryMatchingJobs(call) {
-    const { count, nextPageToken } = await changeMatching('RETRY', call)
-    return { retried: count, next: nextPageToken || null }
-  },
+  retryMatchingJobs: async call => retriedIn(await changeMatching('RETRY', call)),
 
   async removeMatchingJobs(call) {
     const { count, nextPageToken } = await changeMatching('REMOVE', call)

@@ -46,13 +46,13 @@ import { cellsCommand, journalFields } from '../../journal/commands/showing.ts'
 import { valueFault } from '../../journal/errors.ts'
 import { Journal, journalsOf } from '../../journal/journal.ts'
 import { placeOf } from '../../journal/journals.ts'
-import { begunNamesakeOf, signalJob } from '../../journal/signals.ts'
+import { begunNamesakeOf, foreseeEarlierSignals, signalJobs } from '../../journal/signals.ts'
 import { MIN_ID } from '../../stream-id.ts'
 import { parseTenant, tenantCommand } from '../../tenants/commands.ts'
 import { settingsFor } from '../../tenants/limits.ts'
 import { scopedId, scopedIdOf } from '../../tenants/names.ts'
 import { tenantAt } from '../../tenants/tenant-name.ts'
-import { foreseeAction, removeJob, retryJob } from '../actions.ts'
+import { foreseeAction, foreseeEarlier, removeJob, removeNamesakes, retryJob } from '../actions.ts'
 import { fits, type JobFilter, type Listed, listedAs } from '../filter.ts'
 import { follow, followBacklog } from '../following.ts'
 import { GROUPS_MAX, WORKERS } from '../format.ts'
@@ -237,17 +237,21 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
   })
 }
 
-function forecast(state: Keyspace, _argv: Argv, at: Forecasting, named: Named): void {
+function forecast(state: Keyspace, argv: Argv, at: Forecasting, named: Named): void {
   const { key, group: name = WORKERS } = named
   const job = currentOf(state, named, state.shared.level)
   if (isError(job)) return
+  const removes = name === WORKERS && argv.is(1, 'REMOVE')
+  if (removes && typeof job === 'string') foreseeEarlier(state, key, job, true, at)
   const found = typeof job === 'string' ? inspectRecord(state, key, job) : job
   if (found === null) return
   const own = foreseeAction(state, key, name, found, at)
-  if (typeof job === 'string' || name !== WORKERS || storedTableOf(state, key) === null) return
+  if (typeof job === 'string' || (!removes && storedTableOf(state, key) === null)) return
   const stream = state.inspect(own)
   const entry = stream?.type === 'stream' ? stream.get(found.entryId) : null
-  if (entry !== null) inspectRecord(state, key, scopedIdOf(entry))
+  if (entry === null) return
+  inspectRecord(state, key, scopedIdOf(entry))
+  if (removes) foreseeEarlier(state, key, scopedIdOf(entry), false, at)
 }
 
 function parseAdded(argv: Argv, i: number): Ms | ErrorReply {
@@ -293,7 +297,20 @@ function fenceFault(
     : null
 }
 
-function writing(name: string, act: typeof retryJob): CommandSpec {
+type Act = (
+  queue: JobQueue,
+  selector: JobSelector,
+  at: ApplyContext,
+  args: Change,
+) => boolean | number | ErrorReply
+
+/** A removal with a condition means only the job that was listed. */
+const remove: Act = (queue, selector, at, { job, only }) =>
+  typeof job === 'string' && typeof selector === 'string' && only === null
+    ? removeNamesakes(queue, selector, at)
+    : removeJob(queue, selector, at)
+
+function writing(name: string, act: Act): CommandSpec {
   return command<Change>(name, {
     parse: parseChange,
     level: levelOfNamed,
@@ -307,7 +324,7 @@ function writing(name: string, act: typeof retryJob): CommandSpec {
       const isDone = isError(selector)
         ? selector
         : (fenceFault(queue, selector, args) ??
-          (isAllowed(queue, selector, args) && act(queue, selector, at)))
+          (isAllowed(queue, selector, args) && act(queue, selector, at, args)))
       return isError(isDone) ? isDone : integer(Number(isDone))
     },
   })
@@ -363,6 +380,8 @@ const signal = command<Signal>('xjob|signal', {
     const { key, name } = args
     if (args.addedAt !== undefined) forecast(state, argv, at, args)
     const found = locationFor(state, args)
+    const addressee = addresseeOf(state, args)
+    if (typeof addressee === 'string') foreseeEarlierSignals(state, key, addressee, name)
     const stream = found && inspectStreamAt(state, key, found.location)
     if (!found || !stream) return
     Journal.at(state, key, placeOf(found))?.foresee(name)
@@ -376,7 +395,7 @@ const signal = command<Signal>('xjob|signal', {
     const seen = args.addedAt === undefined ? null : currentOf(state, args, JOURNAL_LEVEL)
     const fault = seen === null || isError(seen) ? seen : fenceFault(queue, seen, args)
     const selector = fault ?? addresseeOf(state, args)
-    const outcome = isError(selector) ? selector : signalJob(queue, queue.find(selector), args, at)
+    const outcome = isError(selector) ? selector : signalJobs(queue, selector, args, at)
     return isError(outcome) ? outcome : text(outcome)
   },
 })
@@ -514,7 +533,7 @@ export const xjob = container(
     ...listCommands,
     reading('xjob|describe', argv => ({ key: argv.latin1(2) }), describe),
     writing('xjob|retry', retryJob),
-    writing('xjob|remove', removeJob),
+    writing('xjob|remove', remove),
     shorten,
     signal,
     cellsCommand,

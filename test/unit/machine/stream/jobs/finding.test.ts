@@ -219,7 +219,7 @@ test('a removal by a filter gets the jobs that a refill moves right after they w
     const outcomes = []
     const request = { action: 'REMOVE', state: 'waiting', filter: { tenant: 'a' } } as const
     changeMatching(commands, new Layout('q'), request, outcome => outcomes.push(outcome))
-    assert.deepEqual(outcomes, [{ count: 8, nextPageToken: '' }])
+    assert.deepEqual(outcomes, [{ count: 8, superseded: 0, nextPageToken: '' }])
     assert.deepEqual([queue.list('waiting').length, queue.list('running').length], [0, 4])
   }
 })
