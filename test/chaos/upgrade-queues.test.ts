@@ -205,8 +205,7 @@ test('releases share queues during and after an upgrade', { skip, timeout: 400_0
         giver.signal('SIGTERM')
         await Promise.all([giver.ended, omitter.ask('close', queue)])
         await joinQueue(admin, omitter, queue)
-        // A worker of 0.3 stores all options by plain commands, so none of them counts as given.
-        const keepFinished = queue.includes('0.3') ? 0 : GIVEN.keepFinished
+        const { keepFinished } = GIVEN
         assert.partialDeepStrictEqual(await settingsOf(queue), { rate: null, keepFinished })
       })
 

@@ -165,7 +165,8 @@ test('a queue gets no partitions while it has the outcome of a child to tell', (
   restart()
   assert.deepEqual(site.resultOf('p', {}, 400_000), [7])
   assert.match(refusal.text, /has yet to tell/)
-  site.pass(1_000)
+  assert.equal(site.call('shorten', { queue, rememberMs: 1 }), null)
+  site.pass(3_000)
   assert.equal(convert()?.text, undefined)
 })
 

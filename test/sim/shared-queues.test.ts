@@ -307,11 +307,9 @@ test('a seek into the future skips only the jobs that exist', () => {
 
 test('deleting a queue that was once plain frees the ids of that time', () => {
   const site = new Services('former ids')
-  site.put([{ id: 'x' }])
-  const worker = site.eager()
-  site.nth(worker, 1)
-  site.stop(worker)
   assert.equal(site.call('configure', { partitions: 2, settings: {} }), null)
+  // Below KEEPING_LEVEL a queue has got partitions although it had ids.
+  assert.equal(site.onKey('{q}:id:x', 'SET KEY 1-0 PX 86400000'), 'OK')
   assert.equal(site.call('delete'), true)
   assert.equal(site.keyCount, 0)
   assert.equal(site.put([{ id: 'x' }])[0].duplicate, false)

@@ -72,7 +72,7 @@ export const SERVICE_CASES = {
   async 'a running worker and producer follow when their queue gets partitions'(scene) {
     const { program, admin, queue } = scene
     program.work(queue)
-    await program.add(queue, 'plain', { id: 'plain' })
+    await program.add(queue, 'plain')
     await drained(admin, queue)
     await admin.queue(queue, { partitions: 8 }).configure({})
     const jobs = [
