@@ -42,6 +42,7 @@ export const Finding = z
       'no-list',
       'no-queue',
       'held-limit',
+      'circle',
     ]),
     text: z.string().describe('What is wrong.'),
     advice: z.string().describe('What to do.'),

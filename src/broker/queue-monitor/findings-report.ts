@@ -1,5 +1,7 @@
 // SLOTCAST FINDINGS: what is wrong with the groups of the cluster, worst first.
 
+import { WORKERS } from '../../machine/stream/jobs/format.ts'
+import { circleFindings, WAITS, waitsOf } from './circles.ts'
 import type { GroupProblem } from './group-problems.ts'
 import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
 import { isFolded } from './partition-keys.ts'
@@ -30,6 +32,7 @@ const SHAPE = withOptional(FINDINGS, {
   groupShares: GROUP_SHARES,
   unworked: UNWORKED_SHARES,
   listShares: LIST_SHARES,
+  waits: WAITS,
 })
 type Findings = ShapeValue<typeof SHAPE>
 
@@ -84,7 +87,35 @@ function* partOf(count: number, partContext: PartContext): Sliced<Findings> {
   }
   const groupShares = yield* groupSharesOf(partContext, {})
   const lists = yield* listSharesOf(partContext)
-  return { findings, ...groups, ...lists, groupShares, unworked: unworked.all(), missing: [] }
+  const waits = yield* waitsOf(partContext)
+  return {
+    findings,
+    ...groups,
+    ...lists,
+    groupShares,
+    waits,
+    unworked: unworked.all(),
+    missing: [],
+  }
+}
+
+/** How the counts of groups change when `circles` join the `others`. A group counts once, by its worst finding. */
+function countsOf(
+  circles: readonly Finding[],
+  others: readonly Finding[],
+): Pick<Findings, 'stuck' | 'warnings'> {
+  const counts = { stuck: 0, warnings: 0 }
+  const byQueue = Map.groupBy(
+    others.filter(({ group }) => group === WORKERS),
+    ({ key }) => key,
+  )
+  for (const queue of new Set(circles.map(({ key }) => key))) {
+    const own = byQueue.get(queue) ?? []
+    if (own.some(({ severity }) => severity === 'stuck')) continue
+    counts.stuck += 1
+    counts.warnings -= Number(own.length > 0)
+  }
+  return counts
 }
 
 /** The groups whose only findings come from workers. No part counts them, since several nodes may report one group. */
@@ -103,9 +134,14 @@ export const FINDINGS_REPORT: Report<Findings> = {
   parse(options, { visibility }) {
     const count = options.number('COUNT', COUNT_DEFAULT, 1, COUNT_MAX)
     const unlistedQueues = new UnlistedQueues()
+    let isFirstRound = true
     return {
       part: partContext => partOf(count, partContext),
-      needsSecondRound: (parts, missing) => unlistedQueues.needsSecondRound(parts, missing),
+      needsSecondRound(parts, missing) {
+        const lacksEntries = isFirstRound && parts.some(({ waits }) => waits?.lacksEntries)
+        isFirstRound = false
+        return unlistedQueues.needsSecondRound(parts, missing) || lacksEntries
+      },
       merge(parts, missing) {
         const unlisted = unlistedQueues.findings(parts, missing)
         const ids = new Set(unlisted.map(({ key, partitions }) => `${partitions} ${key}`))
@@ -122,10 +158,14 @@ export const FINDINGS_REPORT: Report<Findings> = {
         const unworked = addUp(UNWORKED_KIND, shares).map(noWorker)
         const all = [...parts, ...troubled].flatMap(({ findings }) => findings).concat(unworked)
         const warnings = troubled.length - stuck + unworked.length + onlyAtWorkers(all)
+        const circles = circleFindings(parts.flatMap(({ waits }) => waits ?? []))
+        const inCircles = countsOf(circles, all)
         return {
-          findings: all.sort((a, b) => worstFirst(caseOf(a), caseOf(b))).slice(0, count),
-          stuck: stuck + sumOf(parts, part => part.stuck),
-          warnings: warnings + sumOf(parts, part => part.warnings),
+          findings: [...all, ...circles]
+            .sort((a, b) => worstFirst(caseOf(a), caseOf(b)))
+            .slice(0, count),
+          stuck: stuck + inCircles.stuck + sumOf(parts, part => part.stuck),
+          warnings: warnings + inCircles.warnings + sumOf(parts, part => part.warnings),
           missing,
         }
       },

@@ -13,9 +13,10 @@ import type { TenantSurvey } from './tenant-survey.ts'
 /** Steps of the history in a row in which the lag must have risen. */
 export const GROWTH_STEPS = 3
 
-/** The others are in worker-problems.ts, whole-group.ts and unlisted-partitions.ts. */
+/** The others are in circles.ts, worker-problems.ts, whole-group.ts and unlisted-partitions.ts. */
 export type GroupCause = Exclude<
   Cause,
+  | 'circle'
   | 'no-list'
   | 'no-queue'
   | 'hung-handler'
@@ -113,8 +114,7 @@ export class GroupVerdict {
         this.#add('growing-lag', lag, { since: waitingSince })
     }
     this.#longJobs()
-    if (group.turns !== null && group.passedCount >= limits.heldEntriesMax)
-      this.#add('held-limit', group.passedCount)
+    if (group.passedCount >= limits.heldEntriesMax) this.#add('held-limit', group.passedCount)
     if (dead > 0) this.#add('dead-letters', dead)
     this.problems.sort((a, b) => a.rank - b.rank || b.count - a.count)
   }

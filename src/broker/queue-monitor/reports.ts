@@ -30,6 +30,7 @@ export const CAUSES = [
   'unacknowledged',
   'given-back',
   'no-consumer',
+  'circle',
   'hung-handler',
   'last-attempt',
   'missing-partitions',

@@ -8,6 +8,7 @@ import type { Consumer, Group } from '../../machine/stream/groups/group.ts'
 import { PENDING_COUNT, PENDING_TIME } from '../../machine/stream/groups/pending.ts'
 import { isParkedHere, journalsIn } from '../../machine/stream/journal/ages.ts'
 import { attemptsOf, type InGroup } from '../../machine/stream/journal/attempts.ts'
+import { inQueue, type Journals } from '../../machine/stream/journal/journals.ts'
 import type { StreamId } from '../../machine/stream/stream-id.ts'
 import type { LongJobs } from './long-jobs.ts'
 import type { ReportSlicer, Sliced } from './slices.ts'
@@ -21,6 +22,7 @@ export const OWNERS_MAX = 5
 const ENTRY_UNITS = 2
 const PARKED_UNITS = 4
 const LANE_UNITS_MAX = 256
+const PARENTS_MAX = 10_000
 
 /** A consumer with overdue entries. */
 export type Owner = {
@@ -42,6 +44,9 @@ export class GroupSurvey {
   /** The parked jobs, and the entries that their order holds behind them. None of these waits for a worker. */
   parked = 0
   behindParked = 0
+  /** The first parked jobs that wait for children: those with entries behind them, and the others (circles.ts). */
+  readonly holdingParents: StreamId[] = []
+  readonly otherParents: StreamId[] = []
   /** Deliveries before a job last parked do not count. */
   maxDeliveries = 0
   poisonCount = 0
@@ -118,12 +123,19 @@ function noteReleased(survey: GroupSurvey, group: Group): void {
 }
 
 /** Notes the parked job under the cursor. @returns the work, in the units of slices.ts */
-function noteParked(survey: GroupSurvey, { management, pending }: Group): number {
+function noteParked(
+  survey: GroupSurvey,
+  { management, pending }: Group,
+  journals: Journals,
+): number {
   const lanes = management?.lanes
   const mayHold = lanes && lanes.passedCount > lanes.readyCount
   const behind = mayHold ? lanes.countBehind(pending.id()) : 0
   survey.parked += 1
   survey.behindParked += behind
+  const parents = behind > 0 ? survey.holdingParents : survey.otherParents
+  if (parents.length < PARENTS_MAX && journals.at(inQueue(pending.id()))?.openCount)
+    parents.push(pending.id())
   return PARKED_UNITS + Math.min(behind, LANE_UNITS_MAX)
 }
 
@@ -163,7 +175,8 @@ export function* surveyOf(
   pending.first()
   for (let left = pending.size; left > 0 && pending.valid; left -= 1) {
     let units = ENTRY_UNITS
-    if (journals !== null && isParkedHere(journals, group, now)) units = noteParked(survey, group)
+    if (journals !== null && isParkedHere(journals, group, now))
+      units = noteParked(survey, group, journals)
     else noteDeliveries(survey, inGroup, bystanders)
     const consumer = group.ownerHere()
     if (consumer === null) noteReleased(survey, group)

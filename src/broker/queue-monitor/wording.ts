@@ -125,8 +125,8 @@ const WORDS: Readonly<Record<GroupCause, Wording>> = {
     'Entries arrive faster than they are read. Add consumers, or raise the limits of the group if it has any.',
   ],
   'held-limit': ({ count }) => [
-    `The group holds back ${counted(count, 'job', 'jobs')}, which is its limit, so it gets the next ones in the order of their arrival, whatever their tenant`,
-    'Add workers for this group, resume its paused tenants, or remove jobs. Jobs without a tenant and dead jobs that were retried never go to a backlog, so they all count.',
+    `The group holds back ${counted(count, 'job', 'jobs')}, which is its limit, so it gets the next ones in the order of their arrival, whatever their key or tenant`,
+    'Add workers for this group, resume its paused tenants, end the parked jobs that others wait behind, or remove jobs. Jobs without a tenant and dead jobs that were retried never go to a backlog, so they all count.',
   ],
   'dead-letters': ({ count }) => [
     `${counted(count, 'entry has', 'entries have')} failed and ${count === 1 ? 'is a dead letter' : 'are dead letters'}`,
@@ -295,6 +295,32 @@ export function noQueueWords(backlogs: number, jobs: number, partition: number |
     text: `${partition === undefined ? 'The queue' : `Partition ${partition}`} is gone, but its tenants still have ${counted(jobs, 'job', 'jobs')} in ${counted(backlogs, 'backlog', 'backlogs')}`,
     advice:
       'Create the queue again by `ctl configure-queue`, and the jobs will run. If you do not need them, run `ctl delete-queue` after that.',
+  }
+}
+
+/** A text names so many jobs of a circle. */
+const CIRCLE_NAMED_MAX = 6
+
+/** @param jobs each waits for the next. The texts are latin1, and an `id` may be empty */
+export function circleWords(
+  jobs: readonly Readonly<Record<'queue' | 'id' | 'entry', string>>[],
+): Words {
+  const spelled = (name: string): string =>
+    spellName(Buffer.from(name.slice(0, NAME_BYTES_MAX), 'latin1'), NAME_MAX)
+  const named = jobs
+    .slice(0, CIRCLE_NAMED_MAX)
+    .map(
+      ({ queue, id, entry }) =>
+        `job ${id === '' ? entry : `${spelled(id)} (${entry})`} of ${spelled(queue)}`,
+    )
+  const more = jobs.length > named.length ? `, and ${jobs.length - named.length} more` : ''
+  return {
+    text:
+      jobs.length === 1
+        ? `A job waits for itself: ${named[0]} holds the ordering key of its own child`
+        : `${jobs.length} jobs wait for each other in a circle: ${named.join(', ')}${more}`,
+    advice:
+      'Each waits for children that cannot end before the next job does, because a parked job keeps its ordering key. Remove one of these jobs, and the others go on. Then give the children other keys than their parents have.',
   }
 }
 

@@ -36,8 +36,10 @@ function prose(text: string): ComponentChildren {
   return parts.map((part, i) => (i % 2 === 1 ? <code key={part}>{part}</code> : part))
 }
 
-export function keyOfFinding({ key, group, cause, consumer }: Finding): string {
-  return [groupPath(key, group), cause, segmentOf(consumer ?? '')].join(' ')
+export function keyOfFinding({ key, group, cause, consumer, entryId }: Finding): string {
+  // A queue may have several circles.
+  const subject = cause === 'circle' ? entryId : consumer
+  return [groupPath(key, group), cause, segmentOf(subject ?? '')].join(' ')
 }
 
 /** The findings of each group, in the order of their first. */
@@ -47,7 +49,9 @@ export function byGroup(findings: readonly Finding[]): Finding[][] {
 
 /** Whether only the findings of the cluster have it, and not those of its group, which may not exist. */
 export function isOfWorkers({ cause }: Finding): boolean {
-  return ['no-list', 'no-queue', 'no-worker', 'hung-handler', 'last-attempt'].includes(cause)
+  return ['circle', 'no-list', 'no-queue', 'no-worker', 'hung-handler', 'last-attempt'].includes(
+    cause,
+  )
 }
 
 /** A row for each group, with its worst findings and a link to it. */

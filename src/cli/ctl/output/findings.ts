@@ -26,6 +26,8 @@ function remediesOf({ key, group, cause, consumer, entryId, partitions }: Findin
       return [`dead-letters ${names}`, `redrive ${names}`]
     case 'long-job':
       return [`job ${nameWord(key)} ${entryId} --by entry`]
+    case 'circle':
+      return ['job', 'remove-job'].map(verb => `${verb} ${nameWord(key)} ${entryId} --by entry`)
     case 'no-worker':
       return [`jobs ${nameWord(key)} waiting`]
     case 'no-list':

@@ -146,6 +146,17 @@ export class Lanes {
     return WALKED_MAX + rows.rank - rank - Number(!hasLast)
   }
 
+  /** The next `count` entries after `after` in the lane of the entry `id`. */
+  idsBehind(id: StreamId, after: StreamId, count: number): StreamId[] {
+    const lane = this.#byId.seek(id) ? this.#laneHere() : null
+    const rows = this.#byLane
+    const ids: StreamId[] = []
+    if (lane === null) return ids
+    if (rows.seekTimed(lane.hash, lane.rest, after)) rows.next()
+    for (; ids.length < count && this.#isIn(lane); rows.next()) ids.push(rows.id())
+    return ids
+  }
+
   /**
    * The first held entry of each tenant, by its number, among the first `scanMax` rows.
    *
