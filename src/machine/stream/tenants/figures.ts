@@ -8,6 +8,7 @@ import type { Ms } from '../../../base/types.ts'
 import { lagCounter, roughNextId } from '../delivery/figures.ts'
 import { readNotes } from '../delivery/notes.ts'
 import type { JobQueue } from '../jobs/job-queue.ts'
+import { ownLengthOf } from '../jobs/own-counts.ts'
 import { journalsIn, wokeAtOf } from '../journal/ages.ts'
 import { clipped, isSkipped } from '../lineage.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
@@ -164,7 +165,7 @@ export class TenantFigures {
       const isOurs = noted?.notes.get('@key') === key && noted.notes.get('@group') === groupName
       return isOurs ? { tenant: tenantOf(noted.own), since: 0 } : null
     }
-    if (this.#isWithoutTenants) this.#add('', 'dead', dead.length)
+    if (this.#isWithoutTenants) this.#add('', 'dead', ownLengthOf(this.#queue.state, key, dead))
     else
       for (const [name, { count }] of this.#tally(dead, MIN_ID, judge, []))
         this.#add(name, 'dead', count)
