@@ -63,6 +63,7 @@ export const queueBugs: readonly Planted[] = [
         from: 'if (isPinned || (kept !== null && (held & bit) !== 0)) {',
         to: 'if (isPinned && !queue.wasGiven(bit)) {',
       },
+      { file: DEFINITION, from: 'if (kept !== null || delivery?.hasLimit) return {}', to: '' },
     ],
     caughtBy: MODEL,
   },
