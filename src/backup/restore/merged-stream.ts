@@ -7,6 +7,7 @@ import { deliveryOf } from '../../machine/stream/delivery/due-entries.ts'
 import { asArgv, type EntryFields } from '../../machine/stream/delivery/notes.ts'
 import { Group } from '../../machine/stream/groups/group.ts'
 import { joinSettings, takeOverPendingHere } from '../../machine/stream/groups/group-join.ts'
+import { openReplays } from '../../machine/stream/jobs/group-replays.ts'
 import { Trail } from '../../machine/stream/jobs/trail.ts'
 import { type IdRange, isSkipped, NO_LINEAGE } from '../../machine/stream/lineage.ts'
 import { BLOCK_ENTRIES, Stream, type StreamEntry } from '../../machine/stream/stream.ts'
@@ -123,6 +124,9 @@ export class MergedStream {
     for (const reader of this.#readers) {
       const { name, group, skips } = reader
       const former = source.groups.get(name)
+      const replay = source.trail?.replays.groups.get(name)?.replayOf(oldId) ?? 0
+      if (replay !== 0 && (former?.refersTo(oldId) || isUnread(source, name, oldId)))
+        openReplays(stream, name).keep(id, replay)
       // Earlier levels forget a pending entry within a skip when it fails, so it begins anew there.
       const beginsAnew = this.#level < FENCE_LEVEL && skips !== null && former?.refersTo(oldId)
       if (beginsAnew || isUnread(source, name, oldId)) {
@@ -134,7 +138,8 @@ export class MergedStream {
       else if (previous === undefined || !equalIds(previous.last, after))
         skips.push({ after, last: id })
       else skips[skips.length - 1] = { ...previous, last: id }
-      if (former?.pending.seek(oldId) === true) takeOverPendingHere(stream, group, former, id)
+      if (former?.pending.seek(oldId) === true)
+        takeOverPendingHere(stream, group, former, id, this.#level)
     }
     return id
   }

@@ -27,9 +27,11 @@ import { JOB_FIELDS, jobIdOf, WORKERS } from '../../machine/stream/jobs/format.t
 import type { JobLocation, JobRecord } from '../../machine/stream/jobs/job-record.ts'
 import { locationOf } from '../../machine/stream/jobs/location-text.ts'
 import { jobIdOfRequest } from '../../machine/stream/jobs/new-job.ts'
+import { reshaping } from '../../machine/stream/jobs/origins.ts'
 import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
 import { decodeRecord, encodeRecord } from '../../machine/stream/jobs/record.ts'
+import { underOtherKey } from '../../machine/stream/jobs/restored-origins.ts'
 import { isFinished, type TableRecord } from '../../machine/stream/jobs/table/table-record.ts'
 import { backlogPlaceOf } from '../../machine/stream/journal/journals.ts'
 import type { Stream } from '../../machine/stream/stream.ts'
@@ -171,7 +173,8 @@ class Reshaping {
   #moveBacklog({ suffix, record }: Source): PastKey[] {
     const tenant = backlogNameOf(record.key)?.tenant
     if (tenant === undefined) return []
-    const key = this.#keyOf(this.#indexOf(tenant), suffix as string, record, record.value)
+    const value = underOtherKey(record.value as Stream, record.key)
+    const key = this.#keyOf(this.#indexOf(tenant), suffix as string, record, value)
     return [{ ...key, backlog: { queue: key.parent as string, tenant, hasQueue: true } }]
   }
 
@@ -250,7 +253,10 @@ class Reshaping {
       // Earlier releases let two partitions have schedules with one name. The one that was added last stays.
       const namesake = name === undefined ? null : deliveryOf(target.stream).ends.named(name)
       if (namesake !== null) dropSchedule(target.stream, namesake)
-      const entryId = target.add(source, entry.id, notes === null ? entry : withNotes(own, notes))
+      const located = { key: (sources[i] as Source).record.key, stream: source }
+      const moved = reshaping(located, entry.id, { own, notes: noted?.notes }, this.#level)
+      const fields = notes !== null ? withNotes(moved, notes) : suffix === '' ? moved : entry
+      const entryId = target.add(source, entry.id, fields)
       if (name !== undefined) deliveryOf(target.stream).ends.name({ name, id: entryId })
       if (suffix === '' && earlier !== undefined) target.noteRetry(entryId, earlier.entryId)
       if (scopedIdOf(own) !== '' || this.#linked.has(oldName))

@@ -14,6 +14,7 @@ import type { IfExists } from '../../machine/load/frames.ts'
 import { forgetRepeats } from '../../machine/stream/delivery/seeking.ts'
 import { settingsIn } from '../../machine/stream/jobs/partition-list.ts'
 import { latin1Of, storedSettingsIn, utf8Of } from '../../machine/stream/jobs/queue-settings.ts'
+import { underOtherKey } from '../../machine/stream/jobs/restored-origins.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { gapsFor } from '../../machine/stream/tenants/joining.ts'
 import {
@@ -326,7 +327,9 @@ export class Sender {
     const load = this.#load
     const { expiry } = key.record
     // The copy of a queue brings all journals itself.
-    const value = withJournals(key.record.value, key.fate === 'renamed' ? undefined : key.journals)
+    const own = withJournals(key.record.value, key.fate === 'renamed' ? undefined : key.journals)
+    const isRenamed = key.fate === 'renamed' && own instanceof Stream && own.jobIndex === null
+    const value = isRenamed ? underOtherKey(own, key.record.key) : own
     const name = Buffer.from(key.name, 'latin1')
     if (this.#terms.isRebuilt(value)) {
       for (const words of commandsOf(name, value, expiry)) {

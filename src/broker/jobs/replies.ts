@@ -60,6 +60,7 @@ export type JobInfo = Readonly<
   readonly data: Buffer | undefined
   readonly progress: Buffer
   readonly result: Buffer
+  readonly discardsResult: boolean
   readonly failure: Failure | null
   readonly attempts: readonly AttemptInfo[]
   readonly waitsFor: string
@@ -105,6 +106,7 @@ export function fieldsIn(reply: Reply | undefined): JobFields {
     request: undefined,
     tenant: undefined,
     parent: undefined,
+    origin: undefined,
     from: undefined,
     first: undefined,
     others: [],
@@ -141,7 +143,7 @@ export function jobIn(reply: Reply): JobInfo | null {
   const named = namedIn(reply)
   const text = (name: string): string => textIn(named.get(name))
   const number = (name: string): number => numberIn(named.get(name))
-  const { data, order, parent } = fieldsIn(named.get('fields'))
+  const { data, order, parent, keepResult } = fieldsIn(named.get('fields'))
   const failure = bytesIn(named.get('failure'))
   return {
     id: text('id'),
@@ -154,6 +156,8 @@ export function jobIn(reply: Reply): JobInfo | null {
     worker: text('worker'),
     progress: bytesIn(named.get('progress')),
     result: bytesIn(named.get('result')),
+    discardsResult:
+      named.has('discards-result') || (data !== undefined && keepResult === undefined),
     error: text('error'),
     addedAt: number('added-at'),
     dueAt: number('due-at'),

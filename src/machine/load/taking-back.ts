@@ -17,6 +17,7 @@ import { remove } from '../stream/delivery/target.ts'
 import type { Group } from '../stream/groups/group.ts'
 import { JOB_FIELDS, jobIdOf } from '../stream/jobs/format.ts'
 import { locationText } from '../stream/jobs/location-text.ts'
+import { leaving } from '../stream/jobs/origins.ts'
 import { moveJob } from '../stream/jobs/transitions.ts'
 import { Join } from '../stream/join.ts'
 import { finishedTo, joinFactsOf, planBacklogJoin } from '../stream/join-plan.ts'
@@ -162,7 +163,11 @@ function moveBack(
     // The ID keeps the job's age, and is below those that the backlog has given since.
     const ms = typeof job.id.ms === 'number' ? Math.max(0, job.id.ms - 1) : job.id.ms
     const entryId = laterId(least, from ?? { ms, seq: UNUSED_SEQ })
-    const entry = inBacklog(job, tenant, entryId)
+    const entry = inBacklog(
+      { ...job, ...leaving(queue, job.id, job, queue.at.level) },
+      tenant,
+      entryId,
+    )
     front.append(entryId, asArgv(entry), 0, state.shared.blockEntries)
     moves.push([job, from === null ? entry : job, entryId])
   }

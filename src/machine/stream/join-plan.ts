@@ -20,7 +20,7 @@ const IDS_REUSED: MergeObstacle = {
 }
 
 /** What decides a join on the side of the live stream. */
-export type JoinFacts = Omit<Lineage, 'skips'> &
+export type JoinFacts = Omit<Lineage, 'skips' | 'births'> &
   Pick<Stream, 'length' | 'bytes' | 'lastId'> & {
     readonly isBlank: boolean
     /** It has every entry that was ever added to it. */

@@ -1,11 +1,16 @@
 // What lets a restore tell the entries that a stream has lost from those that its groups have finished (join.ts).
 //
-//   lineage := origin, u8 isTimed, ID of the trim, count, ( group, count, ( ID before, last ID ) x count ) x count
+//   lineage := origin, u8 isTimed, ID of the trim, count, ( group, count, ( ID before, last ID ) x count ) x count, [births]
 
+import type { Argv } from '../../base/argv.ts'
 import type { Reader, Writer } from '../../base/bytes.ts'
-import { JOIN_LEVEL, type Level } from '../../base/level.ts'
+import { JOB_KEYS_LEVEL, JOIN_LEVEL, LEVELS, type Level } from '../../base/level.ts'
 import type { Ms } from '../../base/types.ts'
 import { readId, writeId } from '../encoding/tagged-parts.ts'
+import type { Prng } from '../prng.ts'
+import { type Births, birthsBytes, NO_BIRTHS, readBirths, writeBirths } from './births.ts'
+import { fieldsOf, findValue } from './delivery/notes.ts'
+import { JOB_FIELDS } from './jobs/format.ts'
 import { compareIds, earlierId, type Half, laterId, MIN_ID, type StreamId } from './stream-id.ts'
 
 /** The IDs above `after` and up to `last`. */
@@ -27,6 +32,7 @@ export type Lineage = {
    * their jobs from other entries (jobs/replay.ts).
    */
   readonly skips: ReadonlyMap<string, readonly IdRange[]>
+  readonly births: Births
 }
 
 type HasLineage = { lineage: Lineage; readonly entriesAdded: Half }
@@ -37,6 +43,7 @@ export const NO_LINEAGE: Lineage = {
   isTimed: false,
   trimmedTo: MIN_ID,
   skips: new Map(),
+  births: NO_BIRTHS,
 }
 
 const GROUP_BYTES_MIN = 2
@@ -44,14 +51,18 @@ const RANGE_BYTES_MIN = 4
 /** Approximate memory of a range and its two IDs. */
 const RANGE_MEMORY_BYTES = 160
 
-/** To be called before the entry `id` is appended. */
+/** To be called before the entry `id` is appended, whose fields are the words of `argv` from `first` on. */
 export function noteOrigin(
   stream: HasLineage,
   id: StreamId,
-  { level, now }: { readonly level: Level; readonly now: Ms },
+  { level, now, prng }: { readonly level: Level; readonly now: Ms; readonly prng: Prng },
+  argv: Argv,
+  first: number,
 ): void {
-  if (stream.entriesAdded === 0 && level >= JOIN_LEVEL)
-    stream.lineage = { ...NO_LINEAGE, origin: id, isTimed: id.ms === now }
+  if (stream.entriesAdded !== 0 || level < JOIN_LEVEL) return
+  const isJob = level >= JOB_KEYS_LEVEL && findValue(fieldsOf(argv, first), JOB_FIELDS.data) >= 0
+  const births = isJob ? { ...NO_BIRTHS, nonce: (prng.next() ^ now) >>> 0 || 1 } : NO_BIRTHS
+  stream.lineage = { ...NO_LINEAGE, origin: id, isTimed: id.ms === now, births }
 }
 
 export function isSkipped({ skips }: Lineage, group: string, id: StreamId): boolean {
@@ -109,10 +120,10 @@ export function addSkips(
   stream.lineage = { ...lineage, skips: new Map(lineage.skips).set(group, ranges) }
 }
 
-export function skipsBytes({ skips }: Lineage): number {
+export function lineageBytes({ skips, births }: Lineage): number {
   let count = 0
   if (skips.size > 0) for (const ranges of skips.values()) count += ranges.length
-  return count * RANGE_MEMORY_BYTES
+  return count * RANGE_MEMORY_BYTES + birthsBytes(births)
 }
 
 /** Forgets the skips of a group that has passed all of them, and is at `lastId` now. */
@@ -129,7 +140,9 @@ export function forgetSkips(stream: HasLineage, group: string | null): void {
   stream.lineage = { ...lineage, skips: new Map(others) }
 }
 
-export function writeLineage(writer: Writer, { origin, isTimed, trimmedTo, skips }: Lineage): void {
+/** @param level of its reader, which gets no newer parts */
+export function writeLineage(writer: Writer, lineage: Lineage, level: Level): void {
+  const { origin, isTimed, trimmedTo, skips, births } = lineage
   writeId(writer, origin)
   writer.u8(Number(isTimed))
   writeId(writer, trimmedTo)
@@ -139,10 +152,11 @@ export function writeLineage(writer: Writer, { origin, isTimed, trimmedTo, skips
     writer.varint(ranges.length)
     for (const { after, last } of ranges) for (const id of [after, last]) writeId(writer, id)
   }
+  if (births !== NO_BIRTHS && level >= JOB_KEYS_LEVEL) writeBirths(writer, births)
 }
 
 /** @returns a text: what is wrong */
-export function readLineage(reader: Reader): Lineage | string {
+export function readLineage(reader: Reader, level: Level = LEVELS.max): Lineage | string {
   const head = { origin: readId(reader), isTimed: reader.u8() === 1, trimmedTo: readId(reader) }
   const skips = new Map<string, IdRange[]>()
   for (let groups = reader.things(GROUP_BYTES_MIN); groups > 0; groups -= 1) {
@@ -155,5 +169,7 @@ export function readLineage(reader: Reader): Lineage | string {
       ranges.push({ after, last })
     }
   }
-  return { ...head, skips: skips.size === 0 ? NO_LINEAGE.skips : skips }
+  const births = reader.left > 0 && level >= JOB_KEYS_LEVEL ? readBirths(reader) : NO_BIRTHS
+  if (typeof births === 'string') return births
+  return { ...head, skips: skips.size === 0 ? NO_LINEAGE.skips : skips, births }
 }

@@ -11,6 +11,7 @@ import { NO_LIMIT, NO_RETENTION, type Retention } from './delivery/stream-delive
 import type { Group } from './groups/group.ts'
 import { hasTombstoneFrom } from './groups/lag.ts'
 import { takeRetries } from './jobs/replay.ts'
+import { takeOrigins } from './jobs/restored-origins.ts'
 import { joinJournals } from './journal/joining.ts'
 import { Runs } from './runs.ts'
 import { Stream } from './stream.ts'
@@ -107,6 +108,7 @@ export function merge(step: DeliveryStep, old: Stream): boolean {
   // A stream that was made anew may have given an old ID above the edge to another job.
   const last = equalIds(stream.lineage.origin, old.lineage.origin) ? stream.lastId : edge
   takeRetries(stream, old, id => (compareIds(id, last) <= 0 ? id : null))
+  takeOrigins(step, old, edge, false)
   joinJournals(step, old, id => (compareIds(id, edge) <= 0 ? id : null), null)
   state.touch(key)
   groupsChanged(step)

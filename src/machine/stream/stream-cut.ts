@@ -116,6 +116,7 @@ export class BlocksCut implements Cut {
   /** NO_LINEAGE once written. */
   #lineage: Lineage
   readonly #blocks: readonly Block[]
+  readonly #level: Level
   #next = 0
 
   /** @param blocks must not change any more */
@@ -124,6 +125,7 @@ export class BlocksCut implements Cut {
     this.#head = { lastId, maxDeletedId, entriesAdded }
     this.#lineage = level >= JOIN_LEVEL ? lineage : NO_LINEAGE
     this.#blocks = blocks
+    this.#level = level
   }
 
   write(writer: Writer, bytesMax: number): boolean {
@@ -133,7 +135,7 @@ export class BlocksCut implements Cut {
       this.#head = null
     } else if (this.#lineage !== NO_LINEAGE) {
       writer.u8(PART_LINEAGE)
-      writeLineage(writer, this.#lineage)
+      writeLineage(writer, this.#lineage, this.#level)
       this.#lineage = NO_LINEAGE
     } else {
       const end = writer.length + bytesMax
@@ -203,7 +205,7 @@ export class StreamCut implements Cut, GroupGuard {
     if (lineage !== NO_LINEAGE && level >= JOIN_LEVEL) {
       const { writer } = yield
       writer.u8(PART_LINEAGE)
-      writeLineage(writer, lineage)
+      writeLineage(writer, lineage, level)
     }
     if (idempotence !== undefined) yield* partsOfCut(PART_IDEMPOTENCE, idempotence)
     if (delivery !== undefined) yield* partsOfCut(PART_DELIVERY, delivery)

@@ -46,7 +46,7 @@ import type { Idempotence } from './idempotence.ts'
 import type { QueueState } from './jobs/queue-state.ts'
 import type { JobIndex } from './jobs/table/job-index.ts'
 import type { Trail } from './jobs/trail.ts'
-import { type Lineage, NO_LINEAGE, skipsBytes } from './lineage.ts'
+import { type Lineage, lineageBytes, NO_LINEAGE } from './lineage.ts'
 import { Runs, type VisitEntry } from './runs.ts'
 import { BlocksCut, StreamCut } from './stream-cut.ts'
 import { compareIds, type Half, MIN_ID, nextId, type StreamId } from './stream-id.ts'
@@ -518,7 +518,7 @@ export class Stream implements Value {
     const bytes = (this.delivery?.memoryBytes() ?? 0) + (this.queue?.memoryBytes() ?? 0)
     const more = (this.idempotence?.memoryBytes() ?? 0) + (this.trail?.memoryBytes() ?? 0)
     const index = this.jobIndex?.memoryBytes() ?? 0
-    return STREAM_OVERHEAD_BYTES + bytes + more + index + skipsBytes(this.lineage)
+    return STREAM_OVERHEAD_BYTES + bytes + more + index + lineageBytes(this.lineage)
   }
 
   #sampledBytes(samples: number): number {

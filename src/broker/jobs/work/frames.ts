@@ -70,6 +70,7 @@ export type LeasedJob = {
   readonly entry: string
   readonly id: string
   readonly tenant: string
+  readonly idempotencyKey: string
   readonly data: Buffer
   readonly delivery: number
   readonly keepResult: boolean
@@ -78,8 +79,11 @@ export type LeasedJob = {
   readonly timeoutMs: Ms
 }
 
-/** First attempts that have no `order` and no result. `token` and `entry` are patterns. */
-export type LeasedSeries = Pick<LeasedJob, 'token' | 'queue' | 'entry' | 'timeoutMs'> & {
+/** First attempts that have no `order` and no result. `token`, `entry` and `idempotencyKey` are patterns. */
+export type LeasedSeries = Pick<
+  LeasedJob,
+  'token' | 'queue' | 'entry' | 'idempotencyKey' | 'timeoutMs'
+> & {
   readonly slice: BlockSlice
 }
 

@@ -10,6 +10,8 @@ import {
   PROGRESS_BYTES_MAX,
   RESULT_BYTES_MAX,
 } from '../../../machine/stream/jobs/format.ts'
+import { keyMakerOf, originOf } from '../../../machine/stream/jobs/origins.ts'
+import { latin1Of } from '../../../machine/stream/jobs/queue-settings.ts'
 import { compareIds, MIN_ID } from '../../../machine/stream/stream-id.ts'
 import type { JobCommands } from '../commands.ts'
 import { fieldsIn, NO_BYTES, tenantIn } from '../replies.ts'
@@ -51,6 +53,7 @@ export class HeldJobs {
   readonly #reportsStarts: boolean
   readonly #queues: readonly WorkedQueue[]
   readonly #out: () => NodeFrame
+  readonly #keyOf: (origin: string) => string
   readonly #takesSeries: boolean
   readonly #takesFullSeries: boolean
   /** The key of a series is the pattern of its tokens. */
@@ -64,6 +67,7 @@ export class HeldJobs {
     this.#reportsStarts = open.reportsStarts === true
     this.#takesSeries = open.takesSeries === true
     this.#takesFullSeries = open.takesFullSeries === true
+    this.#keyOf = keyMakerOf(latin1Of(open.group))
     this.#commands = commands
     this.#queues = queues
     this.#out = out
@@ -149,6 +153,7 @@ export class HeldJobs {
       entry: entryIn(link.partition, entry),
       id,
       tenant,
+      idempotencyKey: this.#keyOf(originOf(read.origin, entry, known.origin?.latin1Slice())),
       data,
       delivery,
       keepResult,
@@ -185,6 +190,7 @@ export class HeldJobs {
       token: series.pattern,
       queue: link.name,
       entry,
+      idempotencyKey: this.#keyOf(originOf(read.origin, `${slice.ms}-*`)),
       slice,
       timeoutMs: limitMs,
     })

@@ -12,6 +12,7 @@ import type { Ms, ShardId } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, NULL, type Reply } from '../../../machine/replies/reply.ts'
 import type { BlockSlice } from '../../../machine/stream/block.ts'
+import { byOrigin } from '../../../machine/stream/commands/origin-marks.ts'
 import {
   entriesOf,
   partsOf,
@@ -80,6 +81,8 @@ export type ReadEntry = {
   /** No worker has given the group its settings. */
   readonly isUnworked: boolean
   readonly hasJournal: boolean
+  /** The pattern of its origin (machine/stream/jobs/origins.ts). */
+  readonly origin: string
 }
 
 /** New entries that the reply has in one piece. Its facts are those of the last one. */
@@ -389,33 +392,48 @@ export class JobReader implements BacklogReader {
 
   #entriesIn(reply: Reply, withLease: boolean): ReadEntry[] {
     const local = withLease ? null : this.#link.localGroup()
-    return itemsOf(itemsOf(reply)[1]).map(item => this.#entryOf(itemsOf(item), withLease, local))
+    return byOrigin(itemsOf(itemsOf(reply)[1]), this.#link.key).flatMap(({ origin, parts }) =>
+      parts.map(part => this.#entryOf(itemsOf(part as Reply), origin, withLease, local)),
+    )
   }
 
   /** For a reply with leases. */
   #jobsIn(reply: Reply): ReadJobs {
-    const parts = partsOf(itemsOf(reply)[1])
-    return (this.#link.host.open.takesSeries ? resliced(parts) : parts).map(part =>
-      part.kind === 'slice' ? this.#sliceOf(part) : this.#entryOf(itemsOf(part), true, null),
-    )
+    const { key, host } = this.#link
+    const jobs: (ReadEntry | ReadSlice)[] = []
+    for (const { origin, parts } of byOrigin(partsOf(itemsOf(reply)[1]), key))
+      for (const part of host.open.takesSeries ? resliced(parts) : parts)
+        jobs.push(
+          part.kind === 'slice'
+            ? this.#sliceOf(part, origin)
+            : this.#entryOf(itemsOf(part), origin, true, null),
+        )
+    return jobs
   }
 
-  #sliceOf(part: SliceReply): ReadSlice {
+  #sliceOf(part: SliceReply, origin: string): ReadSlice {
     const { timeoutMs, runsAlone, left, isUnworked } = this.#entryOf(
       [NULL, NULL, ...part.lastNumbers],
+      origin,
       true,
       null,
     )
     const entries = (): ReadEntry[] =>
-      entriesOf(part).map(item => this.#entryOf(itemsOf(item), true, null))
-    return { timeoutMs, runsAlone, left, isUnworked, slice: part.slice, entries }
+      entriesOf(part).map(item => this.#entryOf(itemsOf(item), origin, true, null))
+    return { origin, timeoutMs, runsAlone, left, isUnworked, slice: part.slice, entries }
   }
 
-  #entryOf(items: readonly Reply[], withLease: boolean, local: ManagedGroup | null): ReadEntry {
+  #entryOf(
+    items: readonly Reply[],
+    origin: string,
+    withLease: boolean,
+    local: ManagedGroup | null,
+  ): ReadEntry {
     const [id, fields, third, fourth, timeout, left, alone, ttl, journal] = items
     const read = {
       entry: textIn(id),
       fields,
+      origin,
       delivery: '',
       timeoutMs: numberIn(timeout),
       runsAlone: numberIn(alone) === 1 && this.#queue.backlogs !== null,

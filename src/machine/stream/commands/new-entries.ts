@@ -9,6 +9,8 @@ import { BlockCursor, type EntryOutline } from '../block.ts'
 import type { DeliveryFilter } from '../delivery/delivery-filter.ts'
 import { indexBytes, PENDING_BYTES } from '../delivery/growth.ts'
 import { entriesReadAt, hasTombstoneFrom, increment } from '../groups/lag.ts'
+import { unfinishedReplaysOf } from '../jobs/group-replays.ts'
+import type { GroupReplays } from '../jobs/replay-ranges.ts'
 import { entryReply } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { CLAIM_NUMBERS_BYTES, claimReply, type GroupRead } from './group-reading.ts'
@@ -62,6 +64,7 @@ class NewEntries {
   readonly #noAck: boolean
   readonly #asClaim: boolean
   readonly #filter: DeliveryFilter | null
+  readonly #replays: GroupReplays | null
   /** Once the number of an entry is known and none after it was deleted, the numbers rise by one. */
   #isCounted = false
   /** After one slice was refused, no other is tried, or each entry would measure the rest of its block. */
@@ -79,6 +82,7 @@ class NewEntries {
     this.#noAck = noAck
     this.#asClaim = asClaim
     this.#filter = filter
+    this.#replays = unfinishedReplaysOf(reading.stream, reading.group)
   }
 
   get #extraBytes(): number {
@@ -115,7 +119,10 @@ class NewEntries {
   #deliverOne(id: StreamId, entry: EntryOutline, whole: BlockCursor | null): void {
     const { group, consumer, budget, at } = this.#reading
     this.delivered += 1
-    if (!this.#noAck) group.deliver(id, consumer, at.now)
+    // The next count fences off the attempt that a seek has found running.
+    if (!this.#noAck && this.#replays !== null && group.pending.seek(id))
+      group.claim(id, consumer, at.now, group.countHere())
+    else if (!this.#noAck) group.deliver(id, consumer, at.now)
     if (at.asked && whole !== null) {
       const bounds = whole.bounds()
       budget.add(id, bounds, this.#extraBytes)
@@ -131,7 +138,9 @@ class NewEntries {
     const { group, consumer, budget, at } = this.#reading
     const filter = this.#filter
     this.#triesSlices =
-      filter?.passesWhole(slice) !== false && budget.tryAddSlice(slice, this.#extraBytes)
+      this.#replays?.unfinished.hasAnyOf(slice) !== true &&
+      filter?.passesWhole(slice) !== false &&
+      budget.tryAddSlice(slice, this.#extraBytes)
     if (!this.#triesSlices) return false
     const { count } = slice
     let passed = 0

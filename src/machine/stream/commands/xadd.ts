@@ -303,7 +303,7 @@ function append(state: Keyspace, args: XaddArgs, at: ApplyContext): Reply {
   if (equalIds(stream.lastId, MAX_ID)) return idsExhausted
   const id = idFor(stream, args, at.now)
   if (id === null) return notAboveTop
-  noteOrigin(stream, id, at)
+  noteOrigin(stream, id, at, argv, args.firstField)
   if (stream.append(id, argv, args.firstField, state.shared.blockEntries))
     state.table.longStreams.note(key, stream)
   state.queues?.wrote(key, stream, 1, at)

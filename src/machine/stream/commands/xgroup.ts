@@ -29,6 +29,7 @@ import { forecastChange } from '../extents/forecasts.ts'
 import { Group } from '../groups/group.ts'
 import { parseId, parseOpenId } from '../id-text.ts'
 import { skipsOfNewGroup, skipsOfSeek } from '../jobs/replay.ts'
+import { beginReplay, endReplays } from '../jobs/replaying.ts'
 import { addSkips, forgetSkips } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import type { Half } from '../stream-id.ts'
@@ -129,6 +130,7 @@ function applySetid(state: Keyspace, { argv, entriesRead }: XgroupArgs, at: Appl
   const step = stepOn(state, argv.latin1(2), found.stream, at)
   const name = argv.latin1(3)
   const skips = skipsOfSeek(step, name, found.group, id)
+  beginReplay(step, name, found.group, id)
   forgetSkips(found.stream, name)
   seek(step, found.group, id)
   addSkips(found.stream, name, id, skips)
@@ -142,7 +144,10 @@ function applyDestroy(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const key = argv.latin1(2)
   const stream = state.stream(key)
   if (!(stream instanceof Stream)) return stream ?? keyRequired
-  if (!stream.groups.delete(argv.latin1(3))) return ZERO
+  const group = stream.groups.get(argv.latin1(3))
+  if (group === undefined) return ZERO
+  endReplays(stepOn(state, key, stream, at), argv.latin1(3), group)
+  stream.groups.delete(argv.latin1(3))
   forgetSkips(stream, argv.latin1(3))
   stream.queue?.forgetGroup(argv.latin1(3))
   // Waiting readers run again and get an error. For WATCH this is no change.

@@ -43,6 +43,7 @@ import { idleReader } from './idle-reader.ts'
 import { deliverableOf, withLeases } from './job-leases.ts'
 import { claimsNothing, ManagedRead, nextIdle } from './managed-reading.ts'
 import { deliverNew } from './new-entries.ts'
+import { withOrigins } from './origin-marks.ts'
 import { bounded, mayShorten } from './read-bounds.ts'
 import { ReadBudget } from './read-budget.ts'
 import { parseRead, ReadArgs } from './read-options.ts'
@@ -295,7 +296,9 @@ function readAll(
     state.queues?.delivered(source.group, lengthOf(entries), at)
     items.push(
       at.asked ? keyReply(source.key) : NULL,
-      args.withLease ? withLeases(source, args.group, entries, at) : entries,
+      args.withLease
+        ? withOrigins(source, args.group, withLeases(source, args.group, entries, at), at.level)
+        : entries,
     )
     if (source.group.isAwaited) {
       // Another reader waits for entries to claim. Now there are some.

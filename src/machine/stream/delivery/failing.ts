@@ -8,6 +8,7 @@ import { outOfMemory } from '../../replies/refusals.ts'
 import type { ErrorReply } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
+import { noteOriginOfLetter } from '../jobs/origins.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { attemptsOf } from '../journal/attempts.ts'
 import type { StreamEntry } from '../stream.ts'
@@ -197,6 +198,7 @@ export function failEntry(
     ['@reason', attempt.reason],
     ['@history', historyNote(attempts)],
   ])
+  noteOriginOfLetter(step, managed.name, entry, notes)
   let letter = withNotes(entry, notes)
   // The entry stays in its stream, so a transaction could copy it again and again.
   step.at.taking.entry(letter.bounds)

@@ -8,6 +8,7 @@ import type { BlockSlice } from '../block.ts'
 import { EntryPass } from '../entry-pass.ts'
 import type { Group } from '../groups/group.ts'
 import { JOB_FIELDS } from '../jobs/format.ts'
+import { unfinishedReplaysOf } from '../jobs/group-replays.ts'
 import { hasJobs, moveJob } from '../jobs/transitions.ts'
 import type { StreamId } from '../stream-id.ts'
 import { type Fence, isFencedOff, workerOf } from './fence.ts'
@@ -78,6 +79,8 @@ export class SeriesAcks {
     if (queue?.renewals.hasAnyOf(series) || delivery?.ends.hasAnyOf(series)) return true
     if (queue?.journals?.hasAnyOf(series)) return true
     if (management === null) return false
+    if (unfinishedReplaysOf(this.#step.stream, this.#group)?.unfinished.hasAnyOf(series))
+      return true
     const { settings, lanes, renewals, attempts } = management
     if (this.#group.turns !== null) return true
     if (settings.history > 0 || lanes?.hasAnyOf(series) || renewals?.hasAnyOf(series)) return true

@@ -8,6 +8,7 @@
 import type { Entries } from '../entry-pass.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import { unfinishedReplaysOf } from '../jobs/group-replays.ts'
 import { hasJobs, type JobResult, moveJob } from '../jobs/transitions.ts'
 import { inQueue } from '../journal/journals.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -37,6 +38,7 @@ export function settle(
     const most = growth.spares(attemptBytes(attempt)) ? kept : attempts.finished.size
     attempts.finish(id, group.pending.wide(PENDING_COUNT), attempt, most)
   }
+  if (outcome !== null) unfinishedReplaysOf(step.stream, group)?.finish(id)
   if (management?.lanes?.stateOf(id) === 'repeated') group.requeue(id)
   else if (group.settle(id)) growth.take(-PENDING_BYTES)
   growth.take((management?.attempts.bytes ?? 0) - storiesBytes)

@@ -62,8 +62,9 @@ export function append(
 ): StreamId {
   const { state, key, stream, at, budget } = step
   const id = idAt(stream.lastId, at.now) as StreamId
-  noteOrigin(stream, id, at)
-  if (stream.append(id, asArgv(fields), 0, state.shared.blockEntries))
+  const argv = asArgv(fields)
+  noteOrigin(stream, id, at, argv, 0)
+  if (stream.append(id, argv, 0, state.shared.blockEntries))
     state.table.longStreams.note(key, stream)
   if (metered !== null) state.queues?.wrote(metered.key, metered.stream, 1, at)
   budget.spendOn(fields.bounds)

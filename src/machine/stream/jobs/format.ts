@@ -20,6 +20,7 @@ export const JOB_FIELDS = {
   request: 'id-request',
   tenant: '@tenant',
   parent: '@parent',
+  origin: '@origin',
 } as const
 
 /**

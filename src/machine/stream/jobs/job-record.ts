@@ -27,6 +27,8 @@ export type JobRecord = {
   progress: string
   result: string
   error: string
+  /** The job is done, and was added without `keep-result`. Only JOB_KEYS_LEVEL notes that. */
+  discardsResult?: boolean
 }
 
 /** A backlog has the number of the queue. */

@@ -18,6 +18,7 @@ import { formatId, MAX_ID, MIN_ID, nextId, previousId, type StreamId } from '../
 import { fits, type JobFilter, mayFit } from './filter.ts'
 import { WORKERS } from './format.ts'
 import type { FoundJob, JobQueue } from './job-queue.ts'
+import { foreseeKept, withKeptFields } from './kept-jobs.ts'
 import { compareEnds, type DoneJob, type JobEnd } from './latest-done.ts'
 import { KEYS_SCANNED_MAX, PAGE_BYTES_MAX, PageBudget, VISITS_MAX } from './listing.ts'
 import { locationText } from './location-text.ts'
@@ -154,9 +155,10 @@ function donePage(
   let next = start
   /** @returns the first job that has found no room */
   const take = (sorted: DoneJob[], cursorOf: (end: JobEnd) => string): DoneJob | null => {
+    foreseeKept(queue, sorted.slice(0, budget.jobsLeft))
     for (const done of sorted) {
       if (budget.isSpent) return done
-      const job = queue.find(done.id)
+      const job = withKeptFields(queue, queue.find(done.id))
       // The record may have expired, or belong to a newer job with this `id`.
       const isIt = job?.state === 'done' && compareEnds(job, done) === 0 && fits(filter, job)
       next = cursorOf(done)

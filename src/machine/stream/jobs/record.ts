@@ -1,6 +1,6 @@
 // The record of a job whose `id` is not in a table. It is the string `{queue}:job:ID`.
 //
-//   record := u8 'J', length of the queue's key, u8 location, ID, varint x 2, time x 3, text x 4    (as in `JobRecord`)
+//   record := u8 'J', length of the queue's key, u8 location, ID, varint x 2, time x 3, text x 4, [u8 1: discards]
 //   time   := signed ms since the ID's time, plus 1 unless negative; 0: unknown
 //
 // `q` and `{q}` have the same companions, and the length tells them apart. Clients can write any bytes to such a key.
@@ -47,6 +47,7 @@ export function newRecord(
     progress: '',
     result: '',
     error: '',
+    discardsResult: false,
   }
 }
 
@@ -89,6 +90,7 @@ function decode(queue: string, value: Value | null, hasTexts: boolean): JobRecor
     progress: hasTexts ? reader.latin1() : '',
     result: hasTexts ? reader.latin1() : '',
     error: hasTexts ? reader.latin1() : '',
+    discardsResult: hasTexts && reader.left === 1 && reader.u8() === 1,
   }
   const fits = record.rememberMs > 0 && record.rememberMs <= limits.durationMsMax
   return reader.flaw === null && fits ? record : null
@@ -145,6 +147,7 @@ export function encodeRecord(queue: string, record: JobRecord): Text {
   writer.latin1(record.progress)
   writer.latin1(record.result)
   writer.latin1(record.error)
+  if (record.discardsResult) writer.u8(1)
   return new Text(contentFrom(writer.view(0, writer.length), 0, writer.length))
 }
 

@@ -5,9 +5,10 @@
 //   steps := 1 + number of the origin, rows
 //   retries := 4, rows                 (from FENCE_LEVEL on)
 //   reused := 5, ID `reusedUpTo`       (from FENCE_LEVEL on, unless it is 0-0)
+//   replays := the parts of replay-ranges.ts   (from JOB_KEYS_LEVEL on)
 
 import type { Reader } from '../../../base/bytes.ts'
-import { FENCE_LEVEL, LEVELS, type Level } from '../../../base/level.ts'
+import { FENCE_LEVEL, JOB_KEYS_LEVEL, LEVELS, type Level } from '../../../base/level.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfRows, readId, readRows, writeId } from '../../encoding/tagged-parts.ts'
 import { ID_WORDS, Rows, rowsBytes } from '../rows.ts'
@@ -21,6 +22,7 @@ import {
   nextId,
   type StreamId,
 } from '../stream-id.ts'
+import { RANGES, Replays, UNFINISHED } from './replay-ranges.ts'
 import { RETRY_WORDS, Retries } from './retries.ts'
 
 /** The streams that a job can leave, by their numbers in snapshots. */
@@ -51,6 +53,7 @@ export class Trail {
   /** The deaths of all dead letters from this ID on are known. Earlier letters have to be searched. */
   lettersFrom: StreamId = MAX_ID
   retries = new Retries()
+  replays = new Replays()
   /** A restore has joined two streams that both gave out IDs up to this one, so a dead letter may name a stranger. */
   reusedUpTo: StreamId = MIN_ID
   #steps = { queue: new Rows(WORDS), later: new Rows(WORDS), dead: new Rows(WORDS) }
@@ -136,13 +139,14 @@ export class Trail {
   memoryBytes(): number {
     const { queue, later, dead } = this.#steps
     const steps = rowsBytes(queue.size + later.size + dead.size, WORDS)
-    return OVERHEAD_BYTES + steps + this.retries.memoryBytes()
+    return OVERHEAD_BYTES + steps + this.retries.memoryBytes() + this.replays.memoryBytes()
   }
 
   copy(): Trail {
     const copy = new Trail()
     copy.lettersFrom = this.lettersFrom
     copy.retries = this.retries.copy()
+    copy.replays = this.replays.copy()
     copy.reusedUpTo = this.reusedUpTo
     copy.#gaps = { ...this.#gaps }
     for (const origin of ORIGINS) copy.#steps[origin] = this.#steps[origin].copy()
@@ -159,6 +163,7 @@ export class Trail {
     const head = [this.lettersFrom, ...gaps.flatMap(gap => [gap.lowest, gap.highest, gap.latest])]
     const steps = ORIGINS.map(origin => this.#steps[origin].cut())
     const retries = this.retries.cut()
+    const replays = level < JOB_KEYS_LEVEL ? null : this.replays.parts()
     const { reusedUpTo } = this
     const { writer } = yield
     writer.u8(HEAD)
@@ -166,6 +171,7 @@ export class Trail {
     for (const [i, rows] of steps.entries()) yield* partsOfRows(HEAD + 1 + i, rows)
     if (level < FENCE_LEVEL) return
     yield* partsOfRows(RETRIES, retries)
+    if (replays !== null) yield* replays
     if (equalIds(reusedUpTo, MIN_ID)) return
     const last = yield
     last.writer.u8(REUSED)
@@ -178,6 +184,8 @@ export class Trail {
     if (before === null) return tag === HEAD ? Trail.#readHead(reader) : 'a trail has a head'
     if (tag === RETRIES && level >= FENCE_LEVEL)
       return readRows(reader, RETRY_WORDS, (id, words) => before.retries.adopt(id, words)) ?? before
+    if ((tag === RANGES || tag === UNFINISHED) && level >= JOB_KEYS_LEVEL)
+      return before.replays.read(tag, reader) ?? before
     if (tag === REUSED && level >= FENCE_LEVEL) {
       before.reusedUpTo = readId(reader)
       return before

@@ -54,10 +54,9 @@ export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
 }
 
 function writeSeries(writer: ProtobufWriter, series: LeasedSeries): void {
-  const { token, queue, entry, slice } = series
-  writer.reserve(
-    TAGS_BYTES + 3 * (token.length + queue.length + entry.length) + packedBytesMax(slice),
-  )
+  const { token, queue, entry, idempotencyKey, slice } = series
+  const texts = token.length + queue.length + entry.length + idempotencyKey.length
+  writer.reserve(TAGS_BYTES + 3 * texts + packedBytesMax(slice))
   const at = writer.open(3, slice.to - slice.from)
   writer.text(1, token)
   writer.text(2, queue)
@@ -65,13 +64,14 @@ function writeSeries(writer: ProtobufWriter, series: LeasedSeries): void {
   writer.uint(6, 1)
   writePackedFields(writer, 10, slice)
   writer.uint(11, slice.seq)
+  writer.text(13, idempotencyKey)
   writeTimeout(writer, series.timeoutMs)
   writer.close(at)
 }
 
 function writeJob(writer: ProtobufWriter, job: LeasedJob): void {
-  const { token, queue, entry, id, tenant, data } = job
-  const texts = token.length + queue.length + entry.length + id.length + tenant.length
+  const { token, queue, entry, id, tenant, idempotencyKey: key, data } = job
+  const texts = token.length + queue.length + entry.length + id.length + tenant.length + key.length
   writer.reserve(TAGS_BYTES + 3 * texts + data.length)
   const at = writer.open(3, texts + data.length)
   writer.text(1, token)
@@ -79,6 +79,7 @@ function writeJob(writer: ProtobufWriter, job: LeasedJob): void {
   writer.text(3, entry)
   if (id !== '') writer.text(4, id)
   if (tenant !== '') writer.text(12, tenant)
+  writer.text(13, key)
   writer.bytes(5, data)
   writer.uint(6, job.delivery)
   writer.flag(7, job.keepResult)

@@ -89,7 +89,6 @@ function scheduleOf({ name, rule }: Recurrence): NewJob['every'] {
 export function jobMessageOf(job: JobInfo): wire.Job {
   return {
     ...job,
-    discardsResult: false,
     state: (JOB_STATES.indexOf(job.state) + 1) as wire.JobState,
     deliveries: Math.min(job.deliveries, UINT32_MAX),
     addTime: durationOrNone(job.addedAt),

@@ -2,7 +2,7 @@
 
 import { FAILURES_LEVEL, TENANTS_LEVEL } from '../../../../base/level.ts'
 import type { ApplyContext } from '../../../command.ts'
-import { array, integer, mapOf, NULL, type Reply, text } from '../../../replies/reply.ts'
+import { array, integer, mapOf, NULL, ONE, type Reply, text } from '../../../replies/reply.ts'
 import { nameReply } from '../../commands/group-lookup.ts'
 import { type Story, storyBytes } from '../../delivery/story.ts'
 import { splitId, tenantOf } from '../../tenants/names.ts'
@@ -50,6 +50,7 @@ export function jobReply(
     fields: fields === null ? NULL : { kind: 'bulks', bytes: fields.bytes, bounds: fields.bounds },
     ...(job.group === WORKERS ? null : { group: nameReply(job.group) }),
     ...(showsTenant && { tenant: nameReply(tenant) }),
+    ...(job.discardsResult && { 'discards-result': ONE }),
     ...storyReply(job.story, at),
     ...more,
   })
