@@ -7,7 +7,7 @@ import { SLOT_COUNT, slotOfKey } from '../base/slot.ts'
 import type { Ranges } from '../base/slot-ownership.ts'
 import type { Ms, ShardId, Slot } from '../base/types.ts'
 import { ReplyError, SlotcastError } from '../client/errors.ts'
-import type { Executor } from '../client/executor.ts'
+import type { ExecuteOptions, Executor } from '../client/executor.ts'
 import type { Word } from '../client/session/call.ts'
 import type { Pairs, Value } from '../client/session/value.ts'
 import type { Position } from '../machine/load/frames.ts'
@@ -90,8 +90,9 @@ export function send(
   words: readonly Word[],
   key: Word | null,
   deadlineMs: Ms,
+  as: ExecuteOptions['as'] = 'text',
 ): Promise<Value> {
-  return target.execute(words, { key, marked: false, deadlineMs })
+  return target.execute(words, { key, marked: false, deadlineMs, as })
 }
 
 /** Sends a command until it is answered. @throws LoadError */
@@ -99,11 +100,12 @@ export async function ask(
   target: Executor,
   words: readonly Word[],
   key: Word | null = null,
+  as: ExecuteOptions['as'] = 'text',
 ): Promise<Value> {
   let failure: unknown
   for await (const _ of attempts(retryClock, RETRIES)) {
     try {
-      return await send(target, words, key, CALL_MS)
+      return await send(target, words, key, CALL_MS, as)
     } catch (error) {
       failure = error
       if (!isPassing(error)) break

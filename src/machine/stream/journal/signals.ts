@@ -67,7 +67,7 @@ export function foreseeEarlierSignals(
     Journal.at(state, queue, placeOf(job))?.foresee(name)
 }
 
-export function signalJob(
+function signalJob(
   queue: JobQueue,
   job: FoundJob | null,
   { name, value }: Signal,
