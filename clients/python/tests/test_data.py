@@ -1,5 +1,6 @@
 """Data reaches the handler as it was, or is refused."""
 
+import dataclasses
 import importlib
 import math
 from datetime import UTC, datetime
@@ -16,6 +17,22 @@ NOW = datetime.now(UTC)
 
 def model(kind: Any, value: object, **field: object) -> Any:
     return pydantic.create_model("Model", x=(kind, pydantic.Field(0, **field)))(x=value)
+
+
+@dataclasses.dataclass
+class Money:
+    cents: int
+
+
+class Price(Money):
+    def __init__(self) -> None:
+        self.cents, self.currency = 7, "EUR"
+
+
+@dataclasses.dataclass
+class Hidden:
+    def __init__(self) -> None:
+        self._cents = 7
 
 
 @pytest.mark.parametrize(
@@ -41,6 +58,9 @@ def test_a_model_that_would_be_read_back_changed_is_refused(data: Any) -> None:
         model(pydantic.SecretStr, "abc"),
         model(Any, [pydantic.SecretBytes(b"abc")]),
         model(Any, math.inf),
+        type("Private", (pydantic.BaseModel,), {"_cents": 7, "__module__": __name__})(),
+        Price(),
+        Hidden(),
         ValueError(),
         b"",
         (x for x in ""),

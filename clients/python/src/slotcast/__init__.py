@@ -25,6 +25,7 @@ examples assume that you have a connected `client` and a `queue`.
 
 from . import aio
 from ._adding import AddManyError, NotSentError
+from ._answers import ChildOutcome, ChildrenFailed, PermanentReplyError
 from ._errors import (
     ClosedError,
     ConnectError,
@@ -50,7 +51,6 @@ from ._job_info import (
     QueueInfo,
     TenantInfo,
 )
-from ._journal import ChildOutcome, ChildrenFailed, PermanentReplyError
 from ._middleware import Adding, Handling, Middleware
 from ._new_job import NewJob
 from ._router import Added

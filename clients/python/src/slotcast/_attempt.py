@@ -24,6 +24,8 @@ _LOSSES = {
 # The varints before the values of each entry of a series.
 _SKIPPED = 3
 
+HANDLER_THREAD = "slotcast-handler"
+
 DONE = JobOutcome(done=b"")
 """All jobs that are done without a result share it, so it must not be changed."""
 
@@ -98,7 +100,7 @@ class Attempt:
 
     @property
     def is_parked(self) -> bool:
-        return self.journal is not None and bool(self.journal.parked)
+        return self.journal is not None and self.journal.is_parked
 
     def start_clock(self) -> None:
         """The job's time limit counts from here."""

@@ -9,18 +9,20 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from . import _clock
+from ._answers import Answer
 from ._arguments import Name
-from ._attempt import Attempt
+from ._attempt import HANDLER_THREAD, Attempt
 from ._children import continue_trace, write_children
-from ._errors import ReplyError, SlotcastError, UnrecoverableError
+from ._errors import ReplyError, SlotcastError, UnrecoverableError, log
 from ._generated.work_pb2 import CellAnswer, CellRequest, ChildOutcome, JobServiceWorkRequest, JobServiceWorkResponse
-from ._journal import Answer, Journal, QueueHandle
+from ._journal import Journal
 from ._link import Link
 from ._new_job import NewJob
 from ._process import refuse_inherited
+from ._waits import QueueHandle
 
 # A node takes frames of 32 MiB. A large request has a frame to itself, which adds only a few bytes.
-_REQUEST_BYTES_MAX = 2**25 - 16
+_REQUEST_BYTES_MAX = 2**25 - 512
 _TOO_OLD = "ERR this node has no steps, sleeps, signals and children: upgrade the nodes before the libraries"
 
 
@@ -83,6 +85,8 @@ class Cells:
     def repeat_all(self) -> None:
         self.unsent = {each: None for calls in self._open.values() for each in calls.values()}
         self._is_served = None
+        for each in self.unsent:
+            each.request.previous = each.journal.previous_of(each.request.call)
 
     def large_frame(self, room: int) -> JobServiceWorkRequest | None:
         """Returns a frame with only the next request, if that has more than `room` bytes."""
@@ -113,6 +117,8 @@ class Cells:
 
     def _add(self, attempt: Attempt, asked: _Open) -> None:
         if attempt.lost_reason or self._running.get(attempt.token) is not attempt:
+            if not attempt.lost_reason and not asked.request.failed and not attempt.is_parked:
+                log.warning("%s has not run %r, because its handler had ended", attempt, asked.request.name[:256])
             asked.answer.set_result(_over(attempt))
         elif self._is_served is False:
             asked.answer.set_result(_too_old())
@@ -122,9 +128,7 @@ class Cells:
             self._wake()
 
     def _take(self, asked: _Open, answer: CellAnswer) -> None:
-        if answer.park:
-            asked.journal.parked.append(asked.request.name)
-        elif answer.HasField("children"):
+        if answer.HasField("children"):
             asked.outcomes[answer.children.first :] = answer.children.outcomes
             if answer.children.more:
                 return
@@ -152,13 +156,13 @@ class _WorkersJournal(Journal):
         write_children(request.children, self._cells.link, queue, jobs)
         continue_trace(request.children, self._attempt.further_fields())
 
-    def _start(self, step: Coroutine[Any, Any, object]) -> asyncio.Task[object]:
-        async def paced() -> object:
-            return await self._cells.link.pacer.run(step)
+    def _is_in_branch(self) -> bool:
+        if (own := self._attempt.task) is None:
+            return threading.current_thread().name != HANDLER_THREAD
+        return (task := asyncio.current_task(own.get_loop())) is not own and task not in self.tasks
 
-        task = asyncio.create_task(paced())
-        task.add_done_callback(lambda _: step.close())  # a task that is cancelled at once never begins it
-        return task
+    async def paced[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
+        return await self._cells.link.pacer.run(work)
 
 
 def _over(attempt: Attempt) -> SlotcastError:

@@ -6,12 +6,12 @@ from ._generated import job_pb2
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
 from ._generated.work_pb2 import NewChildren
 from ._job import Format
-from ._journal import QueueHandle
 from ._link import Link
 from ._middleware import Adding, OpenAdding
 from ._new_job import NewJob, write_entry_options
 from ._partitions import Locator
 from ._settings import arrival
+from ._waits import QueueHandle
 
 _QUEUE = "the queue of the children"
 

@@ -13,6 +13,7 @@ from ._settings import GROUP
 from ._slots import companion
 
 _PAGES_VERSION = 15
+_SUPERSEDED_VERSION = 17
 # One XGROUP REDRIVE moves and searches at most so many entries.
 _REDRIVE_MOVES = 1000
 _REDRIVE_SEARCHES = 10_000
@@ -52,7 +53,8 @@ async def redrive(link: Link, queue: Locator, group: str, wanted: float) -> int:
             count = int(min(wanted - moved, _REDRIVE_MOVES))
             if None in streams:  # a command's mark carries it through a failover, where JobService ends in doubt
                 words = ("XGROUP", "REDRIVE", queue.key, group, "COUNT", count, "CURSOR", token or "0")
-                token, some, *left = await link.ask(*words)
+                further = ["WITHSUPERSEDED"] if (link.cluster.version or 0) >= _SUPERSEDED_VERSION else []
+                token, some, *left = await link.ask(*words, *further)
             else:
                 request = JobServiceRedriveRequest(queue=decode(queue.key), group=group, count=count, page_token=token)
                 page = await queue.ask("Redrive", request, JobServiceRedriveResponse)

@@ -117,6 +117,13 @@ class Parked(BaseException):
     """
 
 
+def without_parked(error: BaseException) -> BaseException | None:
+    """A TaskGroup puts Parked into one group with the errors of its other tasks."""
+    if isinstance(error, BaseExceptionGroup) and error.subgroup(Parked) is not None:
+        return error.split(Parked)[1]
+    return None if isinstance(error, Parked) else error
+
+
 def verdict_of(error: BaseException) -> Any:
     """Returns the `UnrecoverableError` or the longest `RetryLater`, if the error is one or a group of only those.
 

@@ -112,7 +112,7 @@ def describe(error: BaseException, hides_data: bool = False) -> JobFailure:
 
     With `hides_data`, a chain that has an error about a job's data loses all messages, since others may quote that one.
     """
-    chain, parts = _chain_of(error), {"type": _type_of, "message": _message_of, "stack": _stack_of}
+    chain, parts = _chain_of(error), {"type": type_of, "message": _message_of, "stack": _stack_of}
     if hides_data and any(map(_is_about_data, chain)):
         del parts["message"]
     failure = JobFailure(truncated=len(chain) > 1 + _CAUSES_MAX)
@@ -178,7 +178,7 @@ def _chain_of(error: BaseException) -> list[BaseException]:
     return found
 
 
-def _type_of(error: BaseException) -> str:
+def type_of(error: BaseException) -> str:
     module, name = type(error).__module__, type(error).__qualname__
     if module in ("builtins", "__main__"):
         return name

@@ -7,13 +7,14 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, ClassVar, Protocol, Unpack
 
-from . import _json, _models
+from . import _json, _models, _task_calls
 from ._arguments import Duration, Name, decode, encode
 from ._attempt import Attempt, LostReason
 from ._errors import ReplyError, UnrecoverableError, log, text_of
 from ._failure import FailedAttempt, Failure, attempts_in, failure_in, mark_as_about_data
 from ._generated.job_options import FURTHER_FIELDS_MAX, OWN_FIELDS
-from ._journal import ChildKeywords, Journal, QueueHandle, answer_in_task, results_of, signal_of
+from ._journal import Journal
+from ._waits import ChildKeywords, QueueHandle
 
 # Nodes look for `traceparent` among the last four fields.
 _LAST_FIELDS = ("traceparent", "tracestate", "baggage")
@@ -120,13 +121,15 @@ class Job[Data](BaseJob[Data]):
         ```
 
         If an earlier attempt has recorded the step, the call returns that result without running `function`. The
-        function may return an awaitable. The result is JSON of up to 1 MiB, so a tuple comes back as a list. If the
-        function raises an exception, nothing is recorded.
+        function may return an awaitable. The result is JSON of up to 1 MiB, so a tuple comes back as a list.
+
+        If the function raises an exception and the handler goes on past it, later runs get that exception again. If the
+        exception ends the attempt, the next attempt runs the function again.
 
         The function can still run twice, if the worker dies before the result is stored. A handler may use each name
         only once.
         """
-        return await self._journal().step_in_task(name, function)
+        return await _task_calls.step(self._journal(), name, function)
 
     async def sleep(self, name: str, duration: Duration) -> None:
         """Parks the job for `duration` seconds, counted from the job's first call with this name.
@@ -140,7 +143,7 @@ class Job[Data](BaseJob[Data]):
         A parked job holds no worker. The call ends the handler by raising `Parked`, and the handler runs again from its
         first line when the time is over. So put earlier effects into a `step`.
         """
-        await answer_in_task(self._journal().sleep, name, duration)
+        await _task_calls.sleep(self._journal(), name, duration)
 
     async def wait_for(self, name: str, timeout: Duration | None = None, *, default: object = None) -> Any:
         """Parks the job until `Queue.signal` sends it the signal with this name, and returns the signal's value.
@@ -154,7 +157,7 @@ class Job[Data](BaseJob[Data]):
         After `timeout` seconds, the call returns `default`. Without a timeout, it waits without a limit. As with
         `sleep`, the handler runs again from its first line after the wait.
         """
-        return signal_of(await answer_in_task(self._journal().wait_for, name, timeout), default)
+        return await _task_calls.wait_for(self._journal(), name, timeout, default=default)
 
     async def children(
         self,
@@ -180,7 +183,7 @@ class Job[Data](BaseJob[Data]):
         child's data, or a `NewJob` with options of its own. `wait_timeout` limits the whole wait, in seconds, and by
         default there is no limit.
         """
-        return results_of(await answer_in_task(self._journal().children, name, queue, items, wait_timeout, options))
+        return await _task_calls.children(self._journal(), name, queue, items, wait_timeout, options)
 
 
 @dataclass(frozen=True)

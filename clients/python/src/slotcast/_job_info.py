@@ -45,9 +45,9 @@ class CellInfo:
     kind: Literal["step", "sleep", "signal", "children"]
     """The kind of call that this record belongs to."""
     state: Literal["waiting", "done", "timeout", "failed"]
-    """The state of the call. Only a signal can have `"timeout"`, and only children can have `"failed"`."""
+    """The state of the call. Only a signal can have `"timeout"`, and only a step or children `"failed"`."""
     value: Any
-    """The step's result or the signal's value. It is `None` if there is none, or if it is larger than 1 KiB."""
+    """The step's result or error, or the signal's value. It is `None` if there is none, or if it is above 1 KiB."""
     value_bytes: int
     """The size of that value as JSON, in bytes."""
     started_at: datetime | None

@@ -1,93 +1,65 @@
-"""The steps, sleeps, signals and children of one attempt, as its handler sees them. Any thread may use them."""
+"""The steps, sleeps, signals and children of one attempt. Any thread may use them.
+
+This module has the rules. `_thread_calls` and `_task_calls` wait for the answers in their own ways.
+"""
 
 import asyncio
-import concurrent.futures
 import contextlib
-import dataclasses
-import inspect
 import itertools
-import math
 import os
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+import threading
+from collections.abc import Coroutine, Iterable, Iterator
 from concurrent.futures import Future
 from contextvars import ContextVar
-from dataclasses import dataclass
-from datetime import datetime
-from typing import Any, Literal, Protocol, TypedDict
+from dataclasses import dataclass, field
+from typing import Any
 
-from . import _json
-from ._arguments import Duration, Name, check_callable, milliseconds, seconds
-from ._calls import complete
-from ._errors import Parked, ReplyError, UnrecoverableError
-from ._generated.work_pb2 import CellAnswer, CellRequest
+from . import _clock, _json
+from ._answers import Answer, ChildrenFailed, error_of, results_of, value_of
+from ._arguments import Duration, Name
+from ._classes import ErrorClasses
+from ._errors import Parked, SlotcastError, UnrecoverableError, is_retry_later, text_of, without_parked
+from ._generated.work_pb2 import CaughtError, CellAnswer, CellRequest, JobOutcome
 from ._new_job import NewJob
-from ._process import end_if_child
-from ._settings import refuse_options
-
-# An error is a result too, since asyncio would log an exception that a cancelled caller has left behind.
-Answer = CellAnswer | Exception
+from ._recorded_error import Record, read_error, write_error
+from ._step_errors import StepErrors
+from ._turns import Turn, Turns, running_future
+from ._unseen import Branches
+from ._waits import QueueHandle, children_of, write_sleep, write_timeout
 
 _PARKED = "the job is parked, and its handler runs again when the wait is over"
+_DROPPED = "the handler has ended without this wait"
+# A node parks a lone wait at once, since it knows of no other branch. That one gets this long to make its first call.
+_GRACE_SECONDS = 0.1
 
-# Each step whose function is running here collects the names that the calls inside it may park for.
-_ENCLOSING_STEPS: ContextVar[tuple[set[str], ...]] = ContextVar("slotcast_steps", default=())
+_ENCLOSING_STEP: ContextVar[Call | None] = ContextVar("slotcast_step", default=None)
 
 
-class QueueHandle(Protocol):
-    """A queue of either API."""
+@dataclass(eq=False)
+class Call:
+    """One call of `step`, `sleep`, `wait_for` or `children`."""
+
+    journal: Journal
+    first: CellRequest
+    step: Call | None
+    """The step whose function makes this call."""
+    turns: Turns
+    turn: Turn
+    is_in_branch: bool
+    answer: Future[Answer] = field(default_factory=running_future)
+    """That of its latest request."""
+    inner: Turns | None = None
+    interruption: BaseException | None = None
+    """A call inside this step has parked or closed the journal, so what its function makes of that is not stored."""
+    is_dropped: bool = False
 
     @property
-    def name(self) -> str: ...
+    def name(self) -> str:
+        return self.first.name
 
-
-class ChildKeywords(TypedDict, total=False):
-    """The options of `Job.children` that apply to each child. They have the same meaning as in `Queue.add`."""
-
-    order: str | None
-    delay: Duration | None
-    at: datetime | float | None
-    timeout: Duration | None
-
-
-@dataclass(frozen=True, kw_only=True)
-class ChildOutcome:
-    """The outcome of one child job, as `ChildrenFailed` lists it."""
-
-    state: Literal["done", "dead", "removed", "lost", "timeout"]
-    """The way in which the child has ended. Every state except `"done"` is a failure.
-
-    `"lost"` means that its queue no longer has the child, or has dropped its result. `"timeout"` means that the child
-    had not ended when the parent's `wait_timeout` passed.
-    """
-    result: Any = None
-    """The child's result if it is done, and otherwise `None`."""
-    error: str | None = None
-    """The reason why the child is not done, or `None` if it is done."""
-    id: str = ""
-    """The `id` that the child has in its queue."""
-
-
-class ChildrenFailed(UnrecoverableError):
-    """`Job.children` raises this if at least one child has ended without being done.
-
-    The parent job is dead at once, unless its handler catches the exception.
-    """
-
-    _slotcast_meaning = UnrecoverableError._slotcast_meaning
-
-    def __init__(self, text: str, outcomes: Iterable[ChildOutcome] = ()) -> None:
-        super().__init__(text)
-        self.outcomes = list(outcomes)
-        """The outcome of each child, in the order of the items."""
-
-
-class PermanentReplyError(ReplyError, UnrecoverableError):
-    """A node has refused a step or a wait, and no retry would help, for example because a name is used twice.
-
-    The job is dead at once, unless its handler catches the exception.
-    """
-
-    _slotcast_meaning = UnrecoverableError._slotcast_meaning
+    @property
+    def previous(self) -> str:
+        return self.turns.previous(self.turn)
 
 
 class Journal:
@@ -96,10 +68,26 @@ class Journal:
     def __init__(self) -> None:
         self.parked: list[str] = []
         """The names that have got the answer `park`."""
-        self._pid = os.getpid()
+        self.errors = StepErrors()
+        self.branches = Branches()
+        self.tasks: set[asyncio.Task[Any]] = set()
+        """Those of the steps of an asyncio handler."""
+        self.stopped: Future[None] = running_future()
+        """It is done once the job parks, or its attempt fails."""
+        self.changed: Future[None] = running_future()
+        """It is done, and replaced, whenever a call begins or ends."""
+        self.pid = os.getpid()
+        self.began_at = self._answered_at = _clock.now()
+        self._lock = threading.RLock()
         self._numbers = itertools.count(1)
-        self._under_way: set[Future[Any]] = set()
-        self._steps: set[asyncio.Task[object]] = set()
+        self._pauses = itertools.count(1)
+        self._turns = Turns(self._pauses)
+        self._open: dict[int, Call] = {}
+        self._timed_out: list[tuple[asyncio.Task[Any], str]] = []
+        self._closed_by: BaseException | None = None
+        self._failure: BaseException | None = None
+        self._thrown: list[BaseException] = []
+        self._runs_again = False
 
     def _send(self, request: CellRequest, answer: Future[Answer]) -> None:
         raise NotImplementedError
@@ -107,225 +95,326 @@ class Journal:
     def _write_children(self, request: CellRequest, queue: QueueHandle | Name, jobs: list[NewJob]) -> None:
         raise NotImplementedError
 
-    def _start(self, step: Coroutine[Any, Any, object]) -> asyncio.Task[object]:
-        return asyncio.create_task(step)
+    def _is_in_branch(self) -> bool:
+        """Whether the caller runs beside the handler, in a thread or a task that the handler has started."""
+        return False
 
-    def sleep(self, name: str, duration: Duration) -> Future[Answer]:
-        request = self._request(name)
-        request.sleep.FromMilliseconds(_wait_ms(duration, "the time of a sleep"))
-        return self._ask(request)
+    async def paced[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
+        return await work
 
-    def wait_for(self, name: str, timeout: Duration | None) -> Future[Answer]:
+    # The handler begins a call.
+
+    def step(self, name: str) -> Call:
         request = self._request(name)
-        request.signal.SetInParent()
-        if timeout is not None and timeout != math.inf:
-            request.signal.timeout.FromMilliseconds(_wait_ms(timeout, "timeout"))
-        return self._ask(request)
+        request.step = True
+        return self._begin(request)
+
+    def sleep(self, name: str, duration: Duration) -> Call:
+        write_sleep(request := self._request(name), duration)
+        return self._begin(request)
+
+    def wait_for(self, name: str, timeout: Duration | None) -> Call:
+        write_timeout((request := self._request(name)).signal, timeout, "timeout")
+        return self._begin(request)
 
     def children(
         self, name: str, queue: QueueHandle | Name, items: Iterable[object], wait: Duration | None, of_all: Any
-    ) -> Future[Answer]:
-        refuse_options("children", [option for option in of_all if option not in ChildKeywords.__optional_keys__])
-        if isinstance(items, str | bytes | Mapping):
-            raise TypeError(f"children() takes a list with an item for each child, not a {type(items).__name__}")
-        request = self._request(name)
-        if wait is not None and wait != math.inf:
-            request.children.timeout.FromMilliseconds(_wait_ms(wait, "wait_timeout"))
-        self._write_children(request, queue, [_child_of(item, of_all) for item in items])
-        return self._ask(request)
-
-    def step_in_thread(self, name: str, function: Callable[[], object]) -> Any:
-        check_callable(function, "the function of a step")
-        request = self._request(name)
-        with self._running():
-            request.step = True
-            if (answer := answer_in_thread(self._ask(request))).empty:
-                with self._inside_step():
-                    result = function()
-                if inspect.iscoroutine(result):
-                    result.close()
-                    raise TypeError("an async step needs slotcast.aio.connect()")
-                answer = answer_in_thread(self._store(request, result))
-            return value_of(answer)
-
-    async def step_in_task(self, name: str, function: Callable[[], object]) -> Any:
-        """A step has a task of its own, since a TaskGroup cancels its other tasks when one of them parks."""
-        check_callable(function, "the function of a step")
-        with _quiet_if_parked():
-            request = self._request(name)
-            with self._running():
-                self._steps.add(task := self._start(self._step(request, function)))
-                task.add_done_callback(self._steps.discard)
-                try:
-                    await asyncio.wait([task])
-                except asyncio.CancelledError:
-                    await self._outlast(task)
-                    raise
-            if isinstance(end := task.result(), BaseException):
-                raise end
-            assert isinstance(end, CellAnswer)
-            return value_of(end)
-
-    def cancel_steps(self) -> None:
-        for task in self._steps:
-            task.cancel()
-
-    def settle_thread(self) -> None:
-        """Waits for what the handler has left under way. Raises Parked if the job parks, however it has ended."""
-        while self._pid == os.getpid() and (rest := self._unfinished()):
-            concurrent.futures.wait(rest)
-        self._raise_if_parked()
-
-    async def settle_task(self, error: BaseException | None) -> None:
-        """Like `settle_thread`. `error` is what the handler has raised."""
-        if isinstance(error, KeyboardInterrupt | GeneratorExit) or self._pid != os.getpid():
-            return
-        while rest := [*self._steps, *map(asyncio.wrap_future, self._unfinished())]:
-            await asyncio.wait(rest)
-        self._raise_if_parked()
-
-    async def _step(self, request: CellRequest, function: Callable[[], object]) -> CellAnswer | BaseException:
-        """It returns its error, since a SystemExit that leaves a task would stop the loop."""
-        try:
-            request.step = True
-            if (answer := _checked(await asyncio.wrap_future(self._ask(request)))).empty:
-                with self._inside_step():
-                    result = await complete(function())
-                answer = _checked(await asyncio.wrap_future(self._store(request, result)))
-        except KeyboardInterrupt, GeneratorExit:
-            raise
-        except BaseException as error:
-            end_if_child(self._pid, error)
-            return error
-        return answer
-
-    async def _outlast(self, step: asyncio.Task[object]) -> None:
-        """The step's caller was cancelled. It waits all the same, so that it does not close what the step uses."""
-        if not self.parked:
-            step.cancel()
-        await asyncio.wait([step])
+    ) -> Call:
+        write_timeout((request := self._request(name)).children, wait, "wait_timeout")
+        self._write_children(request, queue, children_of(items, of_all))
+        return self._begin(request)
 
     def _request(self, name: str) -> CellRequest:
         if not isinstance(name, str):
             raise TypeError(f"the name must be a str, not {type(name).__name__}")
-        awaited = self.parked[:1]
-        for names in _ENCLOSING_STEPS.get():
-            names.update(awaited or [name])
-        if awaited:
-            raise Parked(_PARKED)
+        for task, wait in self._timed_out:
+            if not task.done() and not task.cancelling():
+                advice = "which another run would not repeat: give the wait its own timeout"
+                self.close(SlotcastError(f"a timeout of asyncio has cancelled the wait {wait!r}, {advice}"))
+        if refusal := self._closed_by or (Parked(_PARKED) if self.parked else None):
+            raise _interrupt(self._enclosing_step(), refusal)
         return CellRequest(call=next(self._numbers), name=name)
 
+    def _enclosing_step(self) -> Call | None:
+        step = _ENCLOSING_STEP.get()
+        return step if step and step.journal is self else None
+
+    def _begin(self, request: CellRequest) -> Call:
+        step = self._enclosing_step()
+        # Under the lock, no later call overtakes the errors that this one carries.
+        with self._lock:
+            turns = step.inner if step and step.inner else self._turns
+            call = self._open[request.call] = Call(self, request, step, turns, turns.begin(), self._is_in_branch())
+            request.within.extend([*step.first.within, step.first.call] if step else ())
+            request.caught.extend(self.errors.take_pending())
+            if not self._ask(call, request):
+                self.errors.put_back(request.caught)
+        self._note_change()
+        return call
+
+    # The function of a step runs and ends.
+
     @contextlib.contextmanager
-    def _inside_step(self) -> Iterator[None]:
-        """A step parks with any call inside it, or a function that catches Parked would store its fallback for good."""
-        names: set[str] = set()
-        token = _ENCLOSING_STEPS.set((*_ENCLOSING_STEPS.get(), names))
+    def inside(self, step: Call) -> Iterator[None]:
+        step.inner = Turns(self._pauses)
+        token = _ENCLOSING_STEP.set(step)
         try:
             yield
         finally:
             with contextlib.suppress(ValueError):  # the collector closes an abandoned task in another context
-                _ENCLOSING_STEPS.reset(token)
-        if not names.isdisjoint(self.parked):
-            raise Parked(_PARKED)
+                _ENCLOSING_STEP.reset(token)
+        if step.interruption is not None:
+            raise step.interruption
 
-    def _store(self, step: CellRequest, result: object) -> Future[Answer]:
+    def store(self, step: Call, result: object) -> Future[Answer]:
         try:
             written = b"" if result is None else _json.dump(result, f"the result of the step {step.name!r}")
         except (TypeError, ValueError) as error:
             raise UnrecoverableError(str(error)) from None
-        return self._ask(CellRequest(call=step.call, name=step.name, result=written))
+        return self._ask_again(step, CellRequest(result=written))
 
-    def _ask(self, request: CellRequest) -> Future[Answer]:
-        answer = self._begin()
+    def report_failure(self, step: Call) -> Future[Answer]:
+        return self._ask_again(step, CellRequest(step=True, failed=True))
+
+    def keep_error(self, step: Call, error: BaseException, notes: Record | None = None) -> None:
+        """The step has failed in its turn. Only an Exception is kept, or a cancellation, which comes with `notes`."""
+        is_over = isinstance(step.answer.result(), BaseException)
+        if is_over or step.interruption is not None or self._closed_by is not None or _comes_from_parked(error):
+            return
+        if notes is None and not isinstance(error, Exception):
+            return
+        nested = [name for name in self.errors.names_in(error) if name != step.name]
+        written = write_error(error, (notes or {}) | {"nested": nested})
+        self.errors.give(
+            error, [step.name, *nested], CaughtError(name=step.name, error=written, previous=step.previous)
+        )
+        self.note_progress()
+
+    def note_progress(self) -> None:
+        """The function of a step has ended. If the job parks already, its branch can only go on in another run."""
+        self._runs_again |= bool(self.parked)
+
+    def hold_back_park(self, step: Call) -> tuple[Future[Answer], CellRequest]:
+        """Begins a step that is never stored, since a node lets no wait park while a step runs.
+
+        Returns its answer, and the request with which `release` then ends it.
+        """
+        number = next(self._numbers)
+        request = CellRequest(call=number, name=f"@cancelled:{number}", step=True, within=step.first.within)
+        self._send(request, answer := running_future())
+        return answer, request
+
+    def release(self, held: CellRequest) -> None:
+        self._send(CellRequest(call=held.call, name=held.name, step=True, failed=True, within=held.within), Future())
+
+    # The answers arrive, in the order in which the calls must end.
+
+    def _ask_again(self, step: Call, request: CellRequest) -> Future[Answer]:
+        request.call, request.name, request.previous = step.first.call, step.name, step.previous
+        request.within.extend(step.first.within)
+        step.answer = running_future()
+        self._ask(step, request)
+        return step.answer
+
+    def _ask(self, call: Call, request: CellRequest) -> bool:
+        """Returns whether the request is on its way."""
+        arrival: Future[Answer] = Future()
+        arrival.add_done_callback(lambda _: self._receive(call, request, arrival.result()))
         try:
-            self._send(request, answer)
+            self._send(request, arrival)
         except Exception as error:
-            answer.set_result(error)
+            arrival.set_result(error)
+            return False
+        return True
+
+    def _receive(self, call: Call, request: CellRequest, answer: Answer) -> None:
+        with self._lock:
+            if isinstance(answer, CellAnswer) and answer.park:
+                call.turns.follow(call.turn)
+            elif isinstance(answer, CellAnswer):
+                self._answered_at = _clock.now()
+                must_run = request.step and not request.failed and answer.empty
+                if not must_run and not (request.HasField("result") and answer.HasField("error")):
+                    call.turns.end(call.turn, call.name)
+            if call.is_dropped:
+                return
+        call.answer.set_result(answer)
+
+    def previous_of(self, number: int) -> str:
+        return call.previous if (call := self._open.get(number)) else ""
+
+    def grace_left(self, call: Call) -> float:
+        """Returns the seconds for which the caller must still keep the answer `park` to itself."""
+        answer = call.answer.result()
+        if not (isinstance(answer, CellAnswer) and answer.park and call.is_in_branch) or self.stopped.done():
+            return 0
+        return max(call.turn.began_at, self._answered_at) + _GRACE_SECONDS - _clock.now()
+
+    # The caller takes an answer.
+
+    def check(self, call: Call, answer: Answer) -> CellAnswer:
+        """Raises the error that the answer stands for, unless that is a recorded one."""
+        if isinstance(answer, BaseException):
+            raise answer
+        if answer.park:
+            with self._lock:
+                if not call.is_dropped:
+                    self.parked.append(call.name)
+                    self._stop()
+            raise _interrupt(call.step, Parked(_DROPPED if call.is_dropped else _PARKED))
+        if answer.HasField("error"):
+            error = error_of(answer)
+            raise _interrupt(call.step, self.close(error)) if answer.ends_attempt else error
         return answer
 
-    def _begin(self) -> Future[Any]:
-        future: Future[Any] = Future()
-        future.set_running_or_notify_cancel()  # a cancelled caller then leaves it alone
-        self._under_way.add(future)
-        future.add_done_callback(self._under_way.discard)
-        return future
-
-    @contextlib.contextmanager
-    def _running(self) -> Iterator[None]:
-        end = self._begin()
+    def result_of(self, step: Call, answer: CellAnswer, function: object) -> Any:
+        """It runs in the caller's frames, where a local class of the recorded error may be found."""
+        if not answer.HasField("thrown"):
+            return value_of(answer)
+        record = record_in(answer)
         try:
-            yield
-        finally:
-            end.set_result(None)
+            error = read_error(record, ErrorClasses(function))
+        except Exception as why:
+            title = f"{record.get('type')}: {record.get('message')}"[:400]
+            how = f"has failed with an error that cannot be made again here ({title}): {text_of(why)}"
+            raise self.diverge(step, how) from None
+        self.errors.give(error, [step.name, *nested_in(record)])
+        raise error
 
-    def _unfinished(self) -> list[Future[Any]]:
-        return [future for future in self._under_way.copy() if not future.done()]
+    def results_of(self, call: Call, answer: CellAnswer) -> list[Any]:
+        try:
+            return results_of(answer)
+        except ChildrenFailed as error:
+            self.errors.give(error, [call.name], CaughtError(name=call.name, previous=call.previous))
+            raise
 
-    def _raise_if_parked(self) -> None:
-        if self.parked:
+    def diverge(self, step: Call, how: str) -> BaseException:
+        """The handler cannot take the path of its earlier run."""
+        return _interrupt(step.step, self.close(UnrecoverableError(f"the step {step.name!r} {how}")))
+
+    def interrupt(self, call: Call) -> BaseException:
+        """The call cannot end in this run."""
+        return _interrupt(call.step, Parked(_PARKED))
+
+    def close(self, error: BaseException) -> BaseException:
+        """The attempt ends with this error, whatever the handler makes of it."""
+        with self._lock:
+            if self._closed_by is None:
+                self._closed_by = error
+            self._stop()
+        return error
+
+    def leave(self, call: Call) -> None:
+        call.turns.wake(call.turn)
+        self._open.pop(call.first.call, None)
+        self._note_change()
+
+    def abandon(self, call: Call, task: asyncio.Task[Any] | None) -> None:
+        """The caller of a wait is cancelled. A parent still waits for its children, and a job that parks for all."""
+        call.turns.wake(call.turn)
+        if task and not call.previous and not self.parked:
+            self._timed_out.append((task, call.name))
+
+        def take(answer: Future[Answer]) -> None:
+            with contextlib.suppress(BaseException):
+                self.check(call, answer.result())
+            self.leave(call)
+
+        if not self.parked and not call.first.HasField("children"):
+            call.is_dropped = True
+            self.leave(call)
+        else:
+            call.answer.add_done_callback(take)
+
+    def _stop(self) -> None:
+        with self._lock:
+            if not self.stopped.done():
+                self.stopped.set_result(None)
+
+    def _note_change(self) -> None:
+        with self._lock:
+            changed, self.changed = self.changed, running_future()
+        changed.set_result(None)
+
+    # The handler has ended.
+
+    def is_settled(self, error: BaseException | None) -> bool:
+        """Drops the waits that no longer matter, and returns whether no other call is open."""
+        parks = bool(self.parked) or isinstance(error, Parked)
+        fails = self._closed_by is not None or (error is not None and (not parks or bool(self.errors.names_in(error))))
+        with self._lock:
+            if fails:
+                self._stop()
+            calls = [call for call in self._open.copy().values() if not call.is_dropped]
+            for call in calls:
+                is_nested = call.step is not None and call.step.first.call in self._open
+                has_lost = not parks and not is_nested and not call.first.HasField("children") and bool(call.previous)
+                if not call.first.step and call.turn.previous is None and (fails or has_lost):
+                    call.is_dropped = True
+                    if is_nested:
+                        _release(call)
+        return all(call.is_dropped for call in calls)
+
+    def conclude(self, error: BaseException | None) -> None:
+        """Raises the error that ends the attempt, or Parked, unless that is the handler's own `error`."""
+        unseen = self.branches.unseen()
+        self._thrown += [*unseen, *([] if error is None else [error])]
+        own = None if error is None else without_parked(error)
+        if own is not None and self.parked and not self.errors.names_in(own):
+            own = None
+        if unseen and (own is None or is_retry_later(own)):
+            own = unseen[0]
+        self._failure = next((each for each in (self._closed_by, own, self._failure) if each is not None), None)
+        if self._failure is not None and self._failure is not error:
+            raise self._failure
+        if self.is_parked:
             raise Parked(_PARKED)
 
+    @property
+    def is_parked(self) -> bool:
+        return bool(self.parked) and self._failure is None
 
-def answer_in_thread(answer: Future[Answer]) -> CellAnswer:
-    return _checked(answer.result())
-
-
-async def answer_in_task(ask: Callable[..., Future[Answer]], *args: object) -> CellAnswer:
-    with _quiet_if_parked():
-        return _checked(await asyncio.wrap_future(ask(*args)))
-
-
-def value_of(answer: CellAnswer) -> Any:
-    return _json.load(answer.value or b"null", "the stored value")
-
-
-def signal_of(answer: CellAnswer, after_timeout: object) -> Any:
-    """A stub can send a signal without a value, which must not look like a timeout."""
-    return after_timeout if answer.empty else _json.load(answer.value or b"true", "the stored value")
-
-
-def results_of(answer: CellAnswer) -> list[Any]:
-    given = answer.children.outcomes
-    results = [_json.load(each.result or b"null", "the result of a child") for each in given]
-    if not answer.children.failure:
-        return results
-    outcomes = (
-        ChildOutcome(state=each.state, result=result, error=each.error or None, id=each.id)  # type: ignore[arg-type]
-        for each, result in zip(given, results, strict=True)
-    )
-    raise ChildrenFailed(answer.children.failure, outcomes)
+    def complete(self, outcome: JobOutcome) -> JobOutcome:
+        """Returns the outcome of the attempt, given that of its handler. The callers of dropped waits are let go."""
+        for call in self._open.copy().values():
+            if call.is_dropped:
+                _release(call)
+        if self.is_parked:
+            caught = self.errors.take_pending()
+            return JobOutcome(parked={"cells": self.parked, "caught": caught, "runs_again": self._runs_again})
+        if outcome.WhichOneof("outcome") in ("failed", "rejected", "released"):
+            outcome.rethrown.extend(
+                self.errors.rethrown([*self._thrown, *([self._closed_by] if self._closed_by else [])])
+            )
+        return outcome
 
 
-def _wait_ms(duration: Duration, what: str) -> int:
-    """A time such as `due_at - time.time()` is negative when the handler runs again, so that counts as 0."""
-    return milliseconds(max(0, seconds(duration, what, -math.inf)), what)
+def record_in(answer: CellAnswer) -> Record:
+    return record if isinstance(record := _json.load_or_none(answer.thrown), dict) else {}
 
 
-def _checked(answer: Answer) -> CellAnswer:
-    if isinstance(answer, Exception):
-        raise answer
-    if answer.park:
-        raise Parked(_PARKED)
-    if answer.HasField("error"):
-        raise (PermanentReplyError if answer.permanent else ReplyError)(answer.error.text, reason=answer.error.reason)
-    return answer
+def nested_in(record: Record) -> list[str]:
+    """Returns the names of the calls inside a step that its error comes from. No later run makes those calls."""
+    names = record.get("nested")
+    return [name for name in names if isinstance(name, str)] if isinstance(names, list) else []
 
 
-@contextlib.contextmanager
-def _quiet_if_parked() -> Iterator[None]:
-    """A parked handler awaits none of its other tasks, and asyncio would log that nobody has seen their errors."""
-    try:
-        yield
-    except Parked:
-        if task := asyncio.current_task():
-            task.add_done_callback(lambda task: task.cancelled() or task.exception())
-        raise
+def _interrupt(step: Call | None, error: BaseException) -> BaseException:
+    while step:
+        step.interruption, step = error, step.step
+    return error
 
 
-def _child_of(item: object, of_all: dict[str, Any]) -> NewJob:
-    if not isinstance(item, NewJob):
-        return NewJob(item, **of_all)
-    has_time = item.delay is not None or item.at is not None
-    unset = [name for name in of_all if getattr(item, name) is None and not (has_time and name in ("delay", "at"))]
-    # The broker keeps the result of every child.
-    return dataclasses.replace(item, keep_result=False, **{name: of_all[name] for name in unset})
+def _release(dropped: Call) -> None:
+    if not dropped.answer.done():
+        dropped.answer.set_result(CellAnswer(park=True))
+
+
+def _comes_from_parked(error: BaseException | None) -> bool:
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen:
+        if without_parked(error) is not error:
+            return True
+        seen.add(id(error))
+        error = error.__cause__
+    return False

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from types import TracebackType
 from typing import Any
 
+from . import _task_calls, _thread_calls
 from ._calls import complete
 from ._errors import log
 from ._job import BaseJob
@@ -114,9 +115,12 @@ class Chain:
             if depth == len(self._handling):
                 try:
                     handling.result = handler(handling.job)
-                finally:
+                except BaseException as error:
                     if journal := _journal_of(handling):
-                        journal.settle_thread()
+                        _thread_calls.settle(journal, error)
+                    raise
+                if journal := _journal_of(handling):
+                    _thread_calls.settle(journal, None)
                 return
             hook = self._handling[depth]
             with _Blame(hook), _blocking(hook(handling), _ASYNC_HANDLING), _Witness(handling) as inner:
@@ -139,10 +143,10 @@ class Chain:
                     handling.result = await complete(handler(handling.job))
                 except BaseException as error:
                     if journal := _journal_of(handling):
-                        await journal.settle_task(error)
+                        await _task_calls.settle(journal, error)
                     raise
                 if journal := _journal_of(handling):
-                    await journal.settle_task(None)
+                    await _task_calls.settle(journal, None)
                 return
             with _Blame(hook := self._handling[depth]):
                 if isinstance(manager := hook(handling), AbstractAsyncContextManager):

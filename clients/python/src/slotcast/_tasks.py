@@ -2,8 +2,10 @@
 
 import asyncio
 from inspect import isawaitable
+from sys import getrefcount
 from typing import Any
 
+from . import _task_calls
 from ._arguments import check_callable
 from ._attempt import Attempt, released
 from ._calls import complete
@@ -14,6 +16,7 @@ from ._job import Job
 from ._link import Link
 from ._middleware import Handler
 from ._process import end_if_child
+from ._turns import let_tasks_run
 
 # Seconds in which a handler that watches `lost` can end by itself.
 _CANCEL_AFTER = 0.1
@@ -75,15 +78,18 @@ class Tasks(Runner):
                 attempt.start_clock()
                 lease.call.report_start(attempt)
             try:
+                holders = getrefcount(job)
                 if isawaitable(result := self._handler(job)):
                     result = await result
+                if getrefcount(job) > holders:  # a task that nobody awaits may not have begun its first step yet
+                    await let_tasks_run()
             except BaseException as error:
                 if attempt.journal:
-                    await attempt.journal.settle_task(error)
+                    await _task_calls.settle(attempt.journal, error)
                 raise
             else:
                 if attempt.journal:
-                    await attempt.journal.settle_task(None)
+                    await _task_calls.settle(attempt.journal, None)
             finally:
                 attempt.stop_clock()
         except BaseException as error:
@@ -107,7 +113,7 @@ class Tasks(Runner):
 def _cancel(task: asyncio.Task[None], attempt: Attempt) -> None:
     task.cancel(attempt.cancellation)
     if attempt.journal:
-        attempt.journal.cancel_steps()
+        _task_calls.cancel_steps(attempt.journal)
 
 
 def _pass_on_interruption(error: BaseException) -> None:

@@ -87,9 +87,8 @@ class WorkCall:
         if not self._running.pop(token := attempt.token, None):
             return
         if attempt.journal:
+            outcome = attempt.journal.complete(outcome)
             self.cells.end(attempt)
-            if attempt.is_parked:
-                outcome = JobOutcome(parked={"cells": attempt.journal.parked})
         if attempt.lost_reason:
             outcome = released()  # the handler may have returned early because of that, with the work undone
         attempt.outcome = outcome

@@ -48,6 +48,7 @@ class Worker(Closable):
             takes_series=True,
             takes_full_series=True,
             takes_cells=True,
+            takes_step_errors=True,
             concurrency=min(whole(concurrency, "concurrency", 1), _CONCURRENCY_MAX),
             settings=write_settings("work", settings),
         )

@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import contextvars
 import dataclasses
+import itertools
 import json
 import math
 import os
@@ -16,7 +17,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from datetime import datetime
 from typing import Any
 
@@ -31,6 +32,21 @@ printing = threading.Lock()
 postponed: set[tuple[str, str]] = set()
 workers: dict[str, Any] = {}
 last_added: dict[str, list[slotcast.Added]] = {}
+replies: dict[int, Future[Order]] = {}
+tickets = itertools.count()
+
+
+class Declined(Exception):
+    def __init__(self, message: str, code: int) -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class Outage(Exception):
+    pass
+
+
+CLASSES = {"Declined": Declined, "Outage": Outage, "ChildrenFailed": slotcast.ChildrenFailed}
 
 
 class Propagator:
@@ -139,7 +155,10 @@ def take_orders(take: Callable[[Order | None], object]) -> None:
         # A thread that waits in sys.stdin would abort the interpreter's exit.
         with open(0, "rb", closefd=False) as lines:
             for line in filter(bytes.strip, lines):
-                take(json.loads(line))
+                if (order := json.loads(line))["do"] == "reply":
+                    replies.pop(order["ticket"]).set_result(order)
+                else:
+                    take(order)
         take(None)
 
     signal.signal(signal.SIGTERM, lambda *_: take(None))
@@ -160,6 +179,7 @@ def options_of(order: Order) -> dict[str, Any]:
     names |= {"maxDeliveries": "max_deliveries", "keepFinished": "keep_finished"}
     names |= {"tenant": "tenant", "weight": "weight", "reset": "reset", "maxRunning": "max_running"}
     names |= {"idPrefix": "id_prefix", "errorContains": "error_contains"}
+    names |= {name: name for name in ("unique", "replace", "parked")}
     options = {ours: order[theirs] for theirs, ours in names.items() if theirs in order}
     for name in ("delay", "timeout", "lease", "wait", "retention"):
         if f"{name}Ms" in order:
@@ -201,7 +221,7 @@ def call(jobs: slotcast.Queue[Any] | slotcast.aio.Queue[Any], order: Order, list
         "retry": lambda: jobs.retry(chosen(), tenant=tenant),
         "remove": lambda: jobs.remove(chosen(), tenant=tenant),
         "signal": lambda: jobs.signal(
-            chosen(), order["name"], *([order["value"]] if "value" in order else []), tenant=tenant
+            chosen(), order["name"], *([order.get("value")] if {"value", "missing"} & {*order} else []), tenant=tenant
         ),
         "retryAll": lambda: jobs.retry_all(order["state"], **options),
         "removeAll": lambda: jobs.remove_all(order["state"], **options),
@@ -254,7 +274,8 @@ def wait(client: slotcast.Client | slotcast.aio.Client, job: AnyJob, item: Order
     if "waitFor" in item:
         return job.wait_for(item["waitFor"], timeout)
     traceparent.set(job.context)
-    jobs = [slotcast.NewJob(each["data"], **options_of(each)) for each in item["jobs"]]
+    given = item["laterJobs" if job.delivery > 1 and "laterJobs" in item else "jobs"]
+    jobs = [slotcast.NewJob(each["data"], **options_of(each)) for each in given]
     return job.children(
         item["children"], client.queue(item["queue"], **handle_options(item)), jobs, wait_timeout=timeout
     )
@@ -272,6 +293,49 @@ def end_step(item: Order) -> object:
     return "x" * item["resultBytes"] if "resultBytes" in item else item.get("value")
 
 
+def ask(job: AnyJob, item: Order) -> Future[Order]:
+    reply = replies[ticket := next(tickets)] = Future()
+    reply.set_running_or_notify_cancel()
+    about = {"queue": job.queue, "id": job.id, "entryId": job.entry_id, "delivery": job.delivery}
+    tell("asked", **about, name=item["ask"], ticket=ticket)
+    return reply
+
+
+def obey(item: Order, reply: Order) -> object:
+    if not (kind := reply.get("throws")):
+        return reply.get("value")
+    name = item["ask"]
+    error = Declined(name, reply.get("code", 0)) if kind == "Declined" else CLASSES.get(kind, RuntimeError)(name)
+    if reply.get("wrapped"):
+        raise RuntimeError("wrapped") from error
+    raise error
+
+
+def branch_for(item: Order, error: BaseException) -> tuple[str, str]:
+    """Returns the class of `catch` that the error or one of its causes has, and the detail."""
+    cause: BaseException | None = error
+    while cause is not None:
+        for name in item["catch"]:
+            if isinstance(cause, CLASSES[name]):
+                if isinstance(cause, slotcast.ChildrenFailed):
+                    return name, ",".join(each.state for each in cause.outcomes)
+                return name, f"{cause} {cause.code}" if isinstance(cause, Declined) else ""
+        cause = cause.__cause__
+    raise error
+
+
+def rethrow(item: Order, error: BaseException) -> None:
+    if item.get("rethrow") == "wrapped":
+        raise RuntimeError("wrapped") from error
+    if item.get("rethrow"):
+        raise error
+
+
+def ignoring_error[Branch: Future[object] | asyncio.Task[object]](branch: Branch) -> Branch:
+    branch.add_done_callback(lambda _: branch.cancelled() or branch.exception())
+    return branch
+
+
 def caught(item: Order, error: BaseException) -> object:
     if not item.get("catches"):
         raise error
@@ -282,8 +346,15 @@ def caught(item: Order, error: BaseException) -> object:
 def begin(job: AnyJob) -> Order:
     """Returns what the handler is to do."""
     about = {"queue": job.queue, "id": job.id, "tenant": job.tenant, "entryId": job.entry_id}
+    about["idempotencyKey"] = key_of(job)
     tell("started", **about, delivery=job.delivery, data=job.data, traceparent=job.context)
     return job.data if isinstance(job.data, dict) else {}
+
+
+def key_of(job: AnyJob) -> str | None:
+    with contextlib.suppress(slotcast.ReplyError):  # a node of an earlier release gives none
+        return job.idempotency_key
+    return None
 
 
 def block(plan: Order) -> None:
@@ -315,15 +386,38 @@ def with_threads(addresses: str) -> None:
             listed = list(listing(jobs, order) or ())
             answer(listed if order["do"] in ("list", "tenants") else call(jobs, order, listed))
 
+    def fork(job: slotcast.Job[Any], items: list[Order]) -> list[Future[object]]:
+        pool = ThreadPoolExecutor(len(items) or 1)
+        branches = [ignoring_error(pool.submit(contextvars.copy_context().run, follow, job, each)) for each in items]
+        pool.shutdown(wait=False)
+        return branches
+
     def follow(job: slotcast.Job[Any], item: Order) -> object:
         def step() -> object:
             time.sleep(begin_step(job, item))
-            return end_step(item)
+            value = end_step(item)
+            return follow(job, item["body"]) if "body" in item else value
 
         try:
             if "all" in item:
-                with ThreadPoolExecutor(len(item["all"]) or 1) as pool:
-                    return [each.result() for each in [pool.submit(follow, job, each) for each in item["all"]]]
+                for each in as_completed(branches := fork(job, item["all"])):
+                    each.result()
+                return [each.result() for each in branches]
+            if "race" in item:
+                index = (branches := fork(job, item["race"])).index(first := next(as_completed(branches)))
+                return [index, first.result(), follow(job, item["winners"][index])]
+            if "seq" in item:
+                return [follow(job, each) for each in item["seq"]]
+            if "ask" in item:
+                return obey(item, ask(job, item).result())
+            if "try" in item:
+                try:
+                    return follow(job, item["try"])
+                except Exception as error:
+                    name, detail = branch_for(item, error)
+                    value = follow(job, item["catch"][name])
+                    rethrow(item, error)
+                    return [name, detail, value]
             return job.step(item["step"], step) if "step" in item else wait(client, job, item)
         except (Exception, slotcast.Parked) as error:
             return caught(item, error)
@@ -359,11 +453,33 @@ async def with_asyncio(addresses: str) -> None:
     async def follow(job: slotcast.aio.Job[Any], item: Order) -> object:
         async def step() -> object:
             await asyncio.sleep(begin_step(job, item))
-            return end_step(item)
+            value = end_step(item)
+            return await follow(job, item["body"]) if "body" in item else value
 
         try:
             if "all" in item:
                 return await asyncio.gather(*(follow(job, each) for each in item["all"]))
+            if "race" in item:
+                branches = [ignoring_error(asyncio.create_task(follow(job, each))) for each in item["race"]]
+                done, _ = await asyncio.wait(branches, return_when=asyncio.FIRST_COMPLETED)
+                index = min(map(branches.index, done))
+                return [index, branches[index].result(), await follow(job, item["winners"][index])]
+            if "seq" in item:
+                return [await follow(job, each) for each in item["seq"]]
+            if "ask" in item:
+                return obey(item, await asyncio.wrap_future(ask(job, item)))
+            if "detach" in item:
+                detached.add(task := asyncio.create_task(follow(job, item["detach"])))
+                task.add_done_callback(detached.discard)
+                return None
+            if "try" in item:
+                try:
+                    return await follow(job, item["try"])
+                except Exception as error:
+                    name, detail = branch_for(item, error)
+                    value = await follow(job, item["catch"][name])
+                    rethrow(item, error)
+                    return [name, detail, value]
             return await (job.step(item["step"], step) if "step" in item else wait(client, job, item))
         except (Exception, slotcast.Parked) as error:
             return caught(item, error)
@@ -388,6 +504,7 @@ async def with_asyncio(addresses: str) -> None:
             await start(client, order, handle).wait()
 
     orders: asyncio.Queue[Order | None] = asyncio.Queue()
+    detached: set[asyncio.Task[object]] = set()
     loop = asyncio.get_running_loop()
     async with (
         asyncio.TaskGroup() as working,

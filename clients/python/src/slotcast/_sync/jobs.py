@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Unpack
 
-from .. import _queue, _worker
+from .. import _queue, _thread_calls, _worker
 from .._arguments import Duration, Name, check_callable, text_name
 from .._attempt import Attempt, released
 from .._errors import UnrecoverableError, is_retry_later, log
@@ -17,7 +17,6 @@ from .._handling import OnFailure, log_failure, raised, returned, unreadable
 from .._job import BaseJob
 from .._job_info import JobInfo, JobState, TenantInfo
 from .._job_name import JobName
-from .._journal import ChildKeywords, QueueHandle, answer_in_thread, results_of, signal_of
 from .._new_job import AddKeywords, NewJob, check_keywords
 from .._outbox import TABLE, Transaction, removal_row, signal_row
 from .._process import end_if_child
@@ -25,6 +24,7 @@ from .._router import Added
 from .._settings import GROUP, QueueSettings
 from .._signals import on_signals
 from .._tenants import JobFilter
+from .._waits import ChildKeywords, QueueHandle
 from .loop import Closing, Face, Rooted, background_loop, blocking, call, like
 from .threads import Threads
 
@@ -55,13 +55,15 @@ class Job[Data](BaseJob[Data]):
         ```
 
         If an earlier attempt has recorded the step, the call returns that result without running `function`. The result
-        is JSON of up to 1 MiB, so a tuple comes back as a list. If the function raises an exception, nothing is
-        recorded.
+        is JSON of up to 1 MiB, so a tuple comes back as a list.
+
+        If the function raises an exception and the handler goes on past it, later runs get that exception again. If the
+        exception ends the attempt, the next attempt runs the function again.
 
         The function can still run twice, if the worker dies before the result is stored. A handler may use each name
         only once.
         """
-        return self._journal().step_in_thread(name, function)
+        return _thread_calls.step(self._journal(), name, function)
 
     def sleep(self, name: str, duration: Duration) -> None:
         """Parks the job for `duration` seconds, counted from the job's first call with this name.
@@ -75,7 +77,7 @@ class Job[Data](BaseJob[Data]):
         A parked job holds no worker. The call ends the handler by raising `Parked`, and the handler runs again from its
         first line when the time is over. So put earlier effects into a `step`.
         """
-        answer_in_thread(self._journal().sleep(name, duration))
+        _thread_calls.sleep(self._journal(), name, duration)
 
     def wait_for(self, name: str, timeout: Duration | None = None, *, default: object = None) -> Any:
         """Parks the job until `Queue.signal` sends it the signal with this name, and returns the signal's value.
@@ -89,7 +91,7 @@ class Job[Data](BaseJob[Data]):
         After `timeout` seconds, the call returns `default`. Without a timeout, it waits without a limit. As with
         `sleep`, the handler runs again from its first line after the wait.
         """
-        return signal_of(answer_in_thread(self._journal().wait_for(name, timeout)), default)
+        return _thread_calls.wait_for(self._journal(), name, timeout, default=default)
 
     def children(
         self,
@@ -115,7 +117,7 @@ class Job[Data](BaseJob[Data]):
         child's data, or a `NewJob` with options of its own. `wait_timeout` limits the whole wait, in seconds, and by
         default there is no limit.
         """
-        return results_of(answer_in_thread(self._journal().children(name, queue, items, wait_timeout, options)))
+        return _thread_calls.children(self._journal(), name, queue, items, wait_timeout, options)
 
 
 class Worker(Rooted[_worker.Worker], Closing[_worker.Worker]):
@@ -326,12 +328,15 @@ def start_worker(
                 threads.tell(attempt, None)
             try:
                 result = wrapped(job)
+            except BaseException as error:
+                if attempt.journal:
+                    _thread_calls.settle(attempt.journal, error)
+                raise
+            else:
+                if attempt.journal:
+                    _thread_calls.settle(attempt.journal, None)
             finally:
-                try:
-                    if attempt.journal:
-                        attempt.journal.settle_thread()
-                finally:
-                    attempt.stop_clock()
+                attempt.stop_clock()
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(_NEEDS_AIO)

@@ -6,11 +6,13 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from .. import _json
+from .._answers import Answer, ChildOutcome
 from .._arguments import Name, text_name
 from .._errors import text_of
 from .._generated.work_pb2 import CellAnswer, CellRequest, ChildOutcomes
-from .._journal import Answer, ChildOutcome, Journal, QueueHandle
+from .._journal import Journal
 from .._new_job import NewJob
+from .._waits import QueueHandle
 
 
 @dataclass(frozen=True)
@@ -44,9 +46,7 @@ class TestJournal(Journal):
         self._jobs[request.call] = jobs
 
     def _send(self, request: CellRequest, answer: Future[Answer]) -> None:
-        if (found := self._answer_to(request)).park:
-            self.parked.append(request.name)
-        answer.set_result(found)
+        answer.set_result(self._answer_to(request))
 
     def _answer_to(self, request: CellRequest) -> CellAnswer:
         name = request.name
@@ -54,7 +54,8 @@ class TestJournal(Journal):
             case "result":
                 return CellAnswer(value=request.result)
             case "step":
-                self.asked.append(Asked("step", name))
+                if not request.failed:
+                    self.asked.append(Asked("step", name))
             case "sleep":
                 self.asked.append(Asked("sleep", name, request.sleep.ToMilliseconds() / 1000))
             case "signal":

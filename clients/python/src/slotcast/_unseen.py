@@ -1,0 +1,98 @@
+"""Finds the errors of a handler's tasks and threads that nobody has looked at.
+
+Python has no public way to ask for that, so this module reads private attributes of asyncio and concurrent.futures.
+"""
+
+import asyncio
+import contextlib
+import functools
+import sys
+import threading
+from collections.abc import Iterator
+from concurrent.futures import Future
+from types import FrameType
+from typing import Any
+
+from ._errors import Parked, without_parked
+
+# These functions catch what leaves a pool's task or a thread.
+_RUNS_WORK_ITEM = "_WorkItem.run"
+_RUNS_THREAD = "Thread._bootstrap_inner"
+
+
+class _WatchedFuture(Future[Any]):
+    """Notes that its exception was read, also by a call of `result` that began before the future got this class."""
+
+    @property
+    def _exception(self) -> BaseException | None:
+        error: BaseException | None = vars(self)["_exception"]
+        vars(self)["_slotcast_is_seen"] = error is not None
+        return error
+
+    @_exception.setter
+    def _exception(self, error: BaseException | None) -> None:
+        vars(self)["_exception"] = error
+
+
+class Branches:
+    """The tasks, futures and threads into which a call of the journal has raised an error."""
+
+    def __init__(self) -> None:
+        self._tasks: dict[asyncio.Future[Any], None] = {}
+        self._futures: dict[Future[Any], None] = {}
+        self._threads: dict[threading.Thread, BaseException] = {}
+
+    def watch_task(self) -> None:
+        """The error may leave the current task, and go on to whatever awaits that."""
+        found: list[asyncio.Future[Any]] = [task] if (task := asyncio.current_task()) else []
+        for future in found:
+            self._tasks[future] = None
+            found += [each for each in _awaiting(future) if each not in found]
+
+    def watch_thread(self, error: BaseException) -> None:
+        frame: FrameType | None = sys._getframe()
+        while frame and frame.f_code.co_qualname != _RUNS_WORK_ITEM:
+            frame = frame.f_back
+        if not frame:
+            self._threads[threading.current_thread()] = error
+        elif type(future := getattr(frame.f_locals.get("self"), "future", None)) is Future:
+            future.__class__ = _WatchedFuture
+            self._futures[future] = None
+
+    def has_running_thread(self) -> bool:
+        others = (each for each in self._threads.copy() if each is not threading.current_thread())
+        return any(each.is_alive() for each in others) or not all(each.done() for each in self._futures.copy())
+
+    def unseen(self) -> list[BaseException]:
+        """Returns each error once, since it then counts as seen."""
+        errors = [task.exception() for task in self._tasks if task.done() and task._log_traceback]
+        unread = [each for each in self._futures.copy() if each.done() and not vars(each).get("_slotcast_is_seen")]
+        errors += [future.exception() for future in unread]
+        for each, error in self._threads.copy().items():
+            if error.__traceback__ and error.__traceback__.tb_frame.f_code.co_qualname == _RUNS_THREAD:
+                errors.append(self._threads.pop(each))
+        rest = (without_parked(each) for each in errors if each is not None)
+        return [each for each in rest if each is not None and not isinstance(each, asyncio.CancelledError)]
+
+
+def quiet_if_parked() -> None:
+    """A parked handler awaits none of its other tasks, and asyncio would log that nobody has seen their errors."""
+    if task := asyncio.current_task():
+        for future in (task, *_awaiting(task)):
+            future.add_done_callback(_see_parked)
+
+
+def _see_parked(future: asyncio.Future[Any]) -> None:
+    if isinstance(future._exception, Parked):
+        future.exception()
+
+
+def _awaiting(future: asyncio.Future[Any]) -> Iterator[asyncio.Future[Any]]:
+    """Yields the tasks that await `future`, and the futures that `gather` and `shield` have made for it."""
+    yield from getattr(future, "_asyncio_awaited_by", None) or ()
+    for callback, _ in future._callbacks or ():
+        function = callback.func if isinstance(callback, functools.partial) else callback
+        for cell in getattr(function, "__closure__", None) or ():
+            with contextlib.suppress(ValueError):  # the variable has no value yet
+                if asyncio.isfuture(cell.cell_contents):
+                    yield cell.cell_contents
