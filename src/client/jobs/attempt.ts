@@ -52,6 +52,11 @@ export class Attempt {
     return `job ${id ? JSON.stringify(id) : entry}${whose} of queue ${queue}`
   }
 
+  /** The steps and children whose errors have ended it. */
+  get rethrown(): string[] {
+    return this.journal === null || this.isCancelled ? [] : this.journal.rethrown
+  }
+
   get signal(): AbortSignal {
     this.#controller ??= new AbortController()
     return this.#controller.signal

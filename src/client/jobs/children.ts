@@ -89,6 +89,8 @@ type Handle = {
    * The option `partitions` that this handle was created with. `describe` returns the partitions that the queue has.
    */
   readonly partitions?: number | undefined
+  /** The option `rememberIdsMs` that this handle was created with. */
+  readonly rememberIdsMs?: number | undefined
   /** The schema that this handle was created with, or null if it has none. */
   readonly schema?: Schema<unknown> | null
 }
@@ -119,11 +121,12 @@ const NAMES = new OptionNames<ChildrenOptions<never>>(
 /** What middleware gets from `next`. The broker names the children later, and adds them only once. */
 const UNNAMED: AddedJob = Object.freeze({ id: '', entryId: '', duplicate: false })
 
-/** @returns their results @throws ChildrenFailed; UsageError */
+/** @param noteFailure sees the error first @returns their results @throws ChildrenFailed; UsageError */
 export async function awaitChildren<Input>(
   ask: Ask,
   { parent, parentFields, queue, items, options }: Children<Input>,
   settings: AddSettings | null,
+  noteFailure: (error: ChildrenFailed) => void,
 ): Promise<unknown[]> {
   NAMES.check(options)
   const { waitMs, each, ...shared } = options
@@ -145,10 +148,15 @@ export async function awaitChildren<Input>(
     if (to.schema !== null) await validate(job.fields[1] as string, to.schema)
     jobs.push(inTraceOf(parentFields, withContent(message, await throughMiddleware(job, settings))))
   }
-  const value = { queue: to.name, partitions: to.partitions, jobs, timeout, remember: undefined }
+  const remember = to.rememberIdsMs === undefined ? undefined : durationOf(to.rememberIdsMs)
+  const value = { queue: to.name, partitions: to.partitions, jobs, timeout, remember }
   const answer = await ask({ $case: 'children', value })
   if (answer.$case !== 'children') throw new ProtocolError('the answer has no children')
-  return resultsOf(answer.value)
+  const { outcomes, failure } = answer.value
+  if (failure === '') return outcomes.map(({ result }) => storedValueOf(result))
+  const error = failureOf(answer.value)
+  noteFailure(error)
+  throw error
 }
 
 function destinationOf(queue: string | Handle, settings: AddSettings | null): Destination {
@@ -158,7 +166,7 @@ function destinationOf(queue: string | Handle, settings: AddSettings | null): De
     name: handle.name,
     partitions: handle.partitions,
     schema: handle.schema ?? null,
-    rememberIdsMs: undefined,
+    rememberIdsMs: handle.rememberIdsMs,
     propagator: settings?.propagator ?? null,
     hasMiddleware: Boolean(settings?.middleware.add),
   }
@@ -211,9 +219,8 @@ function inTraceOf(parent: Readonly<Record<string, string>>, child: JobMessage):
   return { ...child, fields: [...child.fields, ...fields] }
 }
 
-function resultsOf({ outcomes, failure }: ChildOutcomes): unknown[] {
-  if (failure === '') return outcomes.map(({ result }) => storedValueOf(result))
-  throw new ChildrenFailed(
+function failureOf({ outcomes, failure }: ChildOutcomes): ChildrenFailed {
+  return new ChildrenFailed(
     failure,
     outcomes.map(({ id, state, result, error }) => ({
       id,

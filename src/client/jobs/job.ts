@@ -5,13 +5,14 @@ import { limits } from '../../base/limits.ts'
 import { checkText } from '../arguments.ts'
 import { UsageError, VERDICT } from '../errors.ts'
 import type { Attempt } from './attempt.ts'
+import type { CellCall, CellKind } from './cell-call.ts'
 import {
   type AddSettings,
   awaitChildren,
   type ChildQueue,
   type ChildrenOptions,
 } from './children.ts'
-import type { Ask, Journal } from './journal.ts'
+import type { Ask } from './journal.ts'
 import { jsonBytesOf } from './payload.ts'
 import { awaitSignal, runStep, type Stored, sleepFor, type WaitForOptions } from './steps.ts'
 
@@ -134,7 +135,9 @@ export class Job<Data> {
    *   time.
    */
   step<Result>(name: string, work: () => Result): Promise<Stored<Awaited<Result>>> {
-    return this.#call(name, (ask, journal) => runStep(ask, journal, name, work))
+    return this.#call(name, 'step', (ask, call) =>
+      runStep(ask, this.#attempt.openJournal(), call, work),
+    )
   }
 
   /**
@@ -150,7 +153,7 @@ export class Job<Data> {
    * ```
    */
   sleep(name: string, ms: number): Promise<void> {
-    return this.#call(name, ask => sleepFor(ask, ms))
+    return this.#call(name, 'sleep', ask => sleepFor(ask, ms))
   }
 
   /**
@@ -181,7 +184,7 @@ export class Job<Data> {
    */
   waitFor<Value = unknown>(name: string, options: WaitForOptions): Promise<Value | undefined>
   waitFor(name: string, options: WaitForOptions = {}): Promise<unknown> {
-    return this.#call(name, ask => awaitSignal(ask, options))
+    return this.#call(name, 'signal', ask => awaitSignal(ask, options))
   }
 
   /**
@@ -207,16 +210,20 @@ export class Job<Data> {
   ): Promise<Result[]> {
     const parent = { queue: this.queue, id: this.id }
     const children = { parent, parentFields: this.fields, queue, items, options }
-    return this.#call(name, ask => awaitChildren(ask, children, this.#settings))
+    return this.#call(name, 'children', (ask, call) => {
+      const { errors } = this.#attempt.openJournal()
+      return awaitChildren(ask, children, this.#settings, error => errors.noteNew(call, error))
+    })
   }
 
   #call<Result>(
     name: string,
-    run: (ask: Ask, journal: Journal) => Promise<unknown>,
+    kind: CellKind,
+    run: (ask: Ask, call: CellCall) => Promise<unknown>,
   ): Promise<Result> {
     // The broker judges the length of a name.
     if (name !== '') checkText('the name of a step or a wait', name ?? '')
-    return this.#attempt.openJournal().call(name, run) as Promise<Result>
+    return this.#attempt.openJournal().call(name, kind, run) as Promise<Result>
   }
 }
 

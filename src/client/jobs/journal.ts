@@ -1,37 +1,26 @@
-// The steps and waits of one attempt (docs/steps.md), as requests for cells. The broker has all their rules.
+// The steps and waits of one attempt (docs/steps.md), as calls for cells. The broker has the rules that it can have.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { limits } from '../../base/limits.ts'
-import {
-  type CellAnswer,
-  CellRequest,
-  type ChildOutcome,
-  type ChildOutcomes,
-} from '../../gen/slotcast/v1/work.ts'
+import type { CellAnswer, CellRequest, LateBranch, ParkedJob } from '../../gen/slotcast/v1/work.ts'
+import { durationOf } from '../consume/duration.ts'
 import { ProtocolError, ReplyError, UnrecoverableError } from '../errors.ts'
+import { CellCall, type CellKind, ObservedPromise, type Scope } from './cell-call.ts'
+import { beginsStep, CellRequests } from './cell-requests.ts'
+import { restoreError } from './recorded-error.ts'
+import { type CallError, StepErrors } from './step-errors.ts'
+import { isThrown, walkCauses } from './thrown.ts'
 
-/** More than the token, the tags and the lengths of a request take in a frame. */
-const OVERHEAD_BYTES = 1024
-
-/** Each step whose function is running here collects the names that the calls inside it may park for. */
-const enclosingSteps = new AsyncLocalStorage<readonly Set<string>[]>()
+/** The steps whose functions are running here, outermost first. */
+const enclosing = new AsyncLocalStorage<{ journal: Journal; steps: readonly CellCall[] }>()
 
 type Question = NonNullable<CellRequest['kind']>
-export type Answer = Exclude<NonNullable<CellAnswer['answer']>, { $case: 'error' }>
+export type Answer = Exclude<
+  NonNullable<CellAnswer['answer']>,
+  { $case: 'error' | 'park' | 'thrown' }
+>
 /** Sends one request of a call. It throws unless the handler can go on. */
 export type Ask = (question: Question) => Promise<Answer>
-
-type OpenRequest = {
-  readonly request: CellRequest
-  /** Its size in a frame, or a little more. */
-  readonly bytes: number
-  /** By `performance.now()`. */
-  readonly askedAt: number
-  /** The outcomes of children that have come so far. */
-  readonly outcomes: ChildOutcome[]
-  readonly resolve: (answer: Answer) => void
-  readonly reject: (error: unknown) => void
-}
+export type Thrown = { readonly error: unknown }
 
 /**
  * The error with which `sleep`, `waitFor` and `children` stop a handler whose job has to wait. It is not a failure, and
@@ -45,146 +34,236 @@ export class Parked extends Error {
   }
 }
 
+function comesFromParked(error: unknown): boolean {
+  let isFound = false
+  walkCauses(error, each => {
+    isFound ||= isThrown(each, Parked)
+    return !isFound
+  })
+  return isFound
+}
+
 export class Journal {
-  /** The names of the cells that have got the answer `park`. */
-  readonly parkedFor: string[] = []
+  readonly requests: CellRequests
+  readonly errors = new StepErrors()
+  /** The link takes it, and sends it. */
+  late: LateBranch | null = null
   readonly #token: string
   readonly #changed: () => void
-  /** The open requests, by the numbers of their calls. */
-  readonly #open = new Map<number, OpenRequest>()
-  /** The open requests that the present call of Work has not sent. */
-  #unsent: OpenRequest[] = []
-  /** The calls that have not ended. These promises never reject. */
-  readonly #running = new Set<Promise<unknown>>()
+  /** The names of the cells that have got the answer `park`. */
+  readonly #parkedFor: string[] = []
+  readonly #outermost: Scope = { last: '', endedCount: 0 }
+  /** The calls that have not ended, by their numbers. The promises never reject. */
+  readonly #running = new Map<number, readonly [CellCall, Promise<unknown>]>()
+  /** The calls that have failed, whether or not the handler has noticed. */
+  readonly #failed: CallError[] = []
+  /** The errors that end the attempt. */
+  readonly #thrown: unknown[] = []
   #calls = 0
+  /** A step has ended after the job began to park. */
+  #runsAgain = false
+  /** When the handler got its first `Parked`, by `performance.now()`. */
+  #parkedAt = 0
+  /** A call in the turn of a `Parked` comes from code that has caught it. */
+  #isInParkingTurn = false
+  #mayBeLate = true
   #closedBy: Error | null = null
+  /** It ends the attempt even if the handler catches it. */
+  #fatal: Thrown | null = null
 
   /** @param changed there is a request to send */
   constructor(token: string, changed: () => void) {
     this.#token = token
     this.#changed = changed
+    this.requests = new CellRequests(changed)
   }
 
   get isParked(): boolean {
-    return this.parkedFor.length > 0
+    return this.#parkedFor.length > 0 && this.#thrown.length === 0
   }
 
-  get hasUnsent(): boolean {
-    return this.#unsent.length > 0
+  /** The names for the outcome of an attempt that has failed. */
+  get rethrown(): string[] {
+    return this.errors.recordedNamesOf(this.#thrown.flatMap(error => this.errors.behind(error)))
   }
 
-  /** When the oldest request without a whole answer was made. Infinity: there is none. */
-  get waitsSince(): number {
-    return this.#open.values().next().value?.askedAt ?? Infinity
+  takeParked(): ParkedJob {
+    return { cells: this.#parkedFor, caught: this.errors.takeCaught(), runsAgain: this.#runsAgain }
   }
 
-  takeUnsent(): readonly Pick<OpenRequest, 'request' | 'bytes'>[] {
-    return this.#unsent.splice(0)
-  }
-
-  /** A new call of Work needs all requests that have no whole answer. */
+  /** The node of a new call of Work does not know which calls have ended. */
   repeat(): void {
-    this.#unsent = [...this.#open.values()]
+    for (const request of this.requests.repeat())
+      request.previous = this.#running.get(request.call)?.[0].previous ?? ''
   }
 
-  /** Runs one call of the handler. Its error is never unhandled, since a handler may not get to await it. */
-  call<T>(name: string, run: (ask: Ask, journal: Journal) => Promise<T>): Promise<T> {
+  /** Runs one call of the handler. */
+  call<T>(name: string, kind: CellKind, run: (ask: Ask, call: CellCall) => Promise<T>): Promise<T> {
+    const around = enclosing.getStore()
     this.#calls += 1
-    const request = {
-      token: this.#token,
-      call: this.#calls,
-      name,
-      failed: false,
-      caught: [],
-      within: [],
-      previous: '',
-    }
-    const [awaited] = this.parkedFor
-    for (const names of enclosingSteps.getStore() ?? []) names.add(awaited ?? name)
+    const within = around?.journal === this ? around.steps : []
+    const call = new CellCall(this.#calls, name, kind, within, this.#outermost)
+    const [awaited] = this.#parkedFor
+    if (awaited !== undefined) this.#noteRefusal(awaited)
     const result =
       awaited === undefined
-        ? run(kind => this.#ask({ ...request, kind }), this)
-        : Promise.reject(new Parked(awaited))
-    const forget = (): boolean => this.#running.delete(ended)
-    const ended: Promise<unknown> = result.then(forget, forget)
-    this.#running.add(ended)
-    return result
+        ? run(question => this.#ask(call, question), call)
+        : Promise.reject(this.#park(call, awaited))
+    const ended = result.then(
+      () => this.#running.delete(call.number),
+      error => {
+        this.#running.delete(call.number)
+        if (!comesFromParked(error)) this.#failed.push({ call, error })
+      },
+    )
+    this.#running.set(call.number, [call, ended])
+    return ObservedPromise.of(call, result)
+  }
+
+  #noteRefusal(cell: string): void {
+    if (this.#isInParkingTurn || !this.#mayBeLate) return
+    this.#mayBeLate = false
+    const after = durationOf(Math.ceil(performance.now() - this.#parkedAt))
+    this.late = { token: this.#token, cell, after }
+    this.#changed()
+  }
+
+  #park({ within }: CellCall, name: string): Parked {
+    for (const step of within) step.parkedFor ??= name
+    return new Parked(name)
+  }
+
+  /** Runs the function of a step, and then `store` with its result. */
+  async runStep<T>(
+    step: CellCall,
+    work: () => unknown,
+    store: (result: unknown) => Promise<T>,
+  ): Promise<T> {
+    try {
+      const stored = await store(await this.#inside(step, work))
+      this.#noteEndOf(step)
+      return stored
+    } catch (error) {
+      if (this.#closedBy !== null || comesFromParked(error)) throw error
+      await this.#ask(step, { $case: 'step', value: true }, true)
+      this.#noteEndOf(step)
+      this.errors.noteNew(step, error)
+      throw error
+    }
+  }
+
+  #noteEndOf(step: CellCall): void {
+    this.errors.dropInside(step)
+    this.#runsAgain ||= this.#parkedFor.length > 0
   }
 
   /** A step parks with any call inside it, or a function that catches `Parked` would store its fallback for good. */
-  async insideStep(work: () => unknown): Promise<unknown> {
-    const names = new Set<string>()
-    const result = await enclosingSteps.run([...(enclosingSteps.getStore() ?? []), names], work)
-    const awaited = this.parkedFor.find(name => names.has(name))
-    if (awaited !== undefined) throw new Parked(awaited)
-    return result
+  async #inside(step: CellCall, work: () => unknown): Promise<unknown> {
+    const throwIfParked = (): void => {
+      if (step.parkedFor !== null) throw new Parked(step.parkedFor)
+    }
+    const isForgotten = (call: CellCall): boolean => !call.isObserved && call.within.includes(step)
+    try {
+      const result = await enclosing.run({ journal: this, steps: [...step.within, step] }, work)
+      // No later run would make these calls again, so their errors fail this step.
+      if (this.#calls > step.number) await this.#awaitAll(isForgotten)
+      const unseen = this.#failed.find(({ call }) => isForgotten(call))
+      if (unseen === undefined) return result
+      for (const { call } of this.#failed) call.isObserved ||= isForgotten(call)
+      throw unseen.error
+    } finally {
+      throwIfParked()
+    }
   }
 
-  /** Waits until all calls have ended. @returns whether the job must park */
-  async settle(): Promise<boolean> {
-    while (this.#running.size > 0) await Promise.all(this.#running)
-    return this.isParked
+  async #awaitAll(matters: (call: CellCall) => boolean): Promise<void> {
+    for (;;) {
+      const open = [...this.#running.values()].filter(([call]) => matters(call))
+      if (open.length === 0) return
+      await Promise.all(open.map(([, ended]) => ended))
+    }
   }
 
-  take({ call, answer, permanent }: CellAnswer): void {
-    const open = this.#open.get(call)
-    if (open === undefined) return
-    if (answer?.$case === 'children' && !gather(open.outcomes, answer.value)) return
-    this.#open.delete(call)
-    const { name } = open.request
-    if (answer === undefined) open.reject(new ProtocolError(`the answer for ${name} is empty`))
-    else if (answer.$case === 'error') {
-      const cause = new ReplyError(answer.value.text, false, answer.value.reason)
-      const text = `${cause.message} (in ${JSON.stringify(name)})`
-      open.reject(permanent ? new UnrecoverableError(text, { cause }) : cause)
-    } else if (answer.$case === 'park') {
-      this.parkedFor.push(name)
-      open.reject(new Parked(name))
-    } else if (answer.$case !== 'children') open.resolve(answer)
-    else open.resolve({ ...answer, value: { ...answer.value, outcomes: open.outcomes } })
-  }
-
-  /** Ends the open requests. */
-  fail(error: Error): void {
-    for (const { reject } of this.#open.values()) reject(error)
-    this.#open.clear()
-    this.#unsent = []
+  /**
+   * Waits for the calls that still matter once the handler has ended.
+   *
+   * @param thrown null: the handler has returned
+   * @returns the error with which the attempt fails; null: it parks, or is done
+   */
+  async settle(thrown: Thrown | null): Promise<Thrown | null> {
+    const fails = thrown !== null && (!this.isParked || this.errors.behind(thrown.error).length > 0)
+    const losers = new Set(
+      this.#running
+        .values()
+        .filter(([call]) => call.previous !== '')
+        .map(([call]) => call),
+    )
+    const matters = (call: CellCall): boolean =>
+      call.kind === 'step' || (!fails && (call.kind === 'children' || !losers.has(call)))
+    await this.#awaitAll(matters)
+    const unseen = this.#failed.find(({ call }) => !call.isObserved) ?? null
+    const failure = this.#fatal ?? (fails ? thrown : unseen)
+    if (failure !== null) this.#thrown.push(failure.error)
+    return failure
   }
 
   /** Ends the open requests, and all later ones. */
   close(error: Error): void {
     this.#closedBy ??= error
-    this.fail(error)
+    this.requests.fail(error)
   }
 
-  #ask(request: CellRequest): Promise<Answer> {
-    return new Promise((resolve, reject) => {
-      if (this.#closedBy !== null) throw this.#closedBy
-      const bytes = bytesOf(request)
-      // The node would end the call for a larger frame, and every new call would repeat it.
-      if (bytes > limits.commandBytesMax)
-        throw new UnrecoverableError(
-          `the request for ${JSON.stringify(request.name.slice(0, 256))} has ${bytes} bytes, and the limit of a frame is ${limits.commandBytesMax}`,
-        )
-      const open = { request, bytes, askedAt: performance.now(), outcomes: [], resolve, reject }
-      this.#open.set(request.call, open)
-      this.#unsent.push(open)
-      this.#changed()
-    })
+  #closeFor(error: Error): Error {
+    this.#fatal ??= { error }
+    this.close(error)
+    return error
   }
-}
 
-/** A new call of Work begins at 0 again. @returns whether the part is the last */
-function gather(all: ChildOutcome[], { first, outcomes, more }: ChildOutcomes): boolean {
-  all.length = Math.min(all.length, first)
-  for (const outcome of outcomes) all.push(outcome)
-  return !more
-}
+  async #ask(call: CellCall, kind: Question, failed = false): Promise<Answer> {
+    if (this.#closedBy !== null) throw this.#closedBy
+    const { name, previous } = call
+    const caught = call.hasAsked || !this.errors.hasPending ? [] : this.errors.takeCaught()
+    call.hasAsked = true
+    const within = call.within.map(({ number }) => number)
+    const request = {
+      token: this.#token,
+      call: call.number,
+      name,
+      kind,
+      failed,
+      caught,
+      within,
+      previous,
+    }
+    const { answer, permanent, endsAttempt } = await this.requests.ask(request)
+    if (answer === undefined) throw new ProtocolError(`the answer for ${name} is empty`)
+    if (answer.$case === 'error') {
+      const cause = new ReplyError(answer.value.text, false, answer.value.reason)
+      const text = `${cause.message} (in ${JSON.stringify(name)})`
+      const error = permanent ? new UnrecoverableError(text, { cause }) : cause
+      throw endsAttempt ? this.#closeFor(error) : error
+    }
+    if (answer.$case === 'park') {
+      if (this.#parkedFor.push(name) === 1) this.#parkedAt = performance.now()
+      this.#isInParkingTurn = true
+      // A tick that a promise's reaction asks for runs once no reaction is left.
+      process.nextTick(() => {
+        this.#isInParkingTurn = false
+      })
+      throw this.#park(call, name)
+    }
+    if (answer.$case !== 'empty' || !beginsStep(request)) call.noteEnd()
+    if (answer.$case === 'thrown') throw this.#recordedError(call, answer.value)
+    return answer
+  }
 
-function bytesOf(request: CellRequest): number {
-  const { name, kind } = request
-  if (kind?.$case === 'children')
-    return OVERHEAD_BYTES + CellRequest.encode(request).finish().length
-  const valueBytes = kind?.$case === 'result' ? kind.value.length : 0
-  return OVERHEAD_BYTES + Buffer.byteLength(name) + valueBytes
+  #recordedError(call: CellCall, bytes: Buffer): unknown {
+    try {
+      const error = restoreError(call.name, bytes)
+      this.errors.noteRecorded(call, error)
+      return error
+    } catch (error) {
+      return this.#closeFor(error as Error)
+    }
+  }
 }

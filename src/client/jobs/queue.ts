@@ -276,6 +276,8 @@ export class Queue<Data = unknown, Input = Data> {
    * The option `partitions` that this handle was created with. `describe` returns the partitions that the queue has.
    */
   readonly partitions: number | undefined
+  /** The option `rememberIdsMs` that this handle was created with. */
+  readonly rememberIdsMs: number | undefined
   readonly #host: QueueHost
   readonly #destination: Destination
   #isDeclared = false
@@ -293,6 +295,7 @@ export class Queue<Data = unknown, Input = Data> {
     checkCount('partitions', partitions, 1)
     this.name = name
     this.partitions = partitions
+    this.rememberIdsMs = rememberIdsMs
     this.#host = host
     this.schema = schema
     const { propagator, hasMiddleware } = host

@@ -4,8 +4,9 @@ import { checkText } from '../arguments.ts'
 import { durationOf } from '../consume/duration.ts'
 import { UnrecoverableError, UsageError } from '../errors.ts'
 import { OptionNames } from '../option-names.ts'
+import type { CellCall } from './cell-call.ts'
 import type { Answer, Ask, Journal } from './journal.ts'
-import { jsonBytesOf, jsonOf, reasonOf } from './payload.ts'
+import { jsonBytesOf, jsonOf, reasonOf, storedValueOf } from './payload.ts'
 
 const SIGNAL_BYTES_MAX = 1024 * 1024
 const SIGNAL_NAME_BYTES_MAX = 256
@@ -37,14 +38,15 @@ const WAIT_NAMES = new OptionNames<WaitForOptions>('waitFor', { timeoutMs: true 
 export async function runStep(
   ask: Ask,
   journal: Journal,
-  name: string,
+  call: CellCall,
   work: () => unknown,
 ): Promise<unknown> {
   if (typeof work !== 'function') throw new UsageError('step takes a name and a function')
   const known = await ask({ $case: 'step', value: true })
   if (known.$case !== 'empty') return valueIn(known)
-  const result = await journal.insideStep(work)
-  return valueIn(await ask({ $case: 'result', value: resultBytesOf(name, result) }))
+  const store = (result: unknown): Promise<Answer> =>
+    ask({ $case: 'result', value: resultBytesOf(call.name, result) })
+  return valueIn(await journal.runStep(call, work, store))
 }
 
 export async function sleepFor(ask: Ask, ms: number): Promise<void> {
@@ -61,7 +63,7 @@ export async function awaitSignal(ask: Ask, options: WaitForOptions): Promise<un
 }
 
 /** Checks a signal, which the outbox's relay would reject only after the commit. @throws UsageError */
-export function signalBytesOf(name: string, value: unknown = true): Buffer {
+export function signalBytesOf(name: string, value: unknown): Buffer {
   checkText('the name of a signal', name ?? '')
   if (Buffer.byteLength(name) > SIGNAL_NAME_BYTES_MAX)
     throw new UsageError(`the name of a signal has at most ${SIGNAL_NAME_BYTES_MAX} bytes`)
@@ -91,5 +93,5 @@ function resultBytesOf(name: string, result: unknown): Buffer {
 }
 
 function valueIn({ value }: Answer): unknown {
-  return Buffer.isBuffer(value) && value.length > 0 ? JSON.parse(value.toString()) : undefined
+  return Buffer.isBuffer(value) ? storedValueOf(value) : undefined
 }

@@ -66,7 +66,8 @@ export class TestJob<Data> extends Job<Data> {
     const attempt = new Attempt(
       { ...unused, queue, id, tenant, entry, delivery, fields, idempotencyKey },
       ({ progress, journal }) => {
-        if (journal?.hasUnsent) broker.serve(journal)
+        if (journal?.requests.hasUnsent) broker.serve(journal)
+        else if (journal?.late) journal.late = null
         else reported.push(JSON.parse(String(progress)))
       },
     )

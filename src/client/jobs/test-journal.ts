@@ -58,18 +58,13 @@ export class TestJournal {
 
   /** Answers the request that has just been made. */
   serve(journal: Journal): void {
-    for (const { request } of journal.takeUnsent()) {
+    for (const { request } of journal.requests.takeUnsent()) {
       const { token, call } = request
       try {
-        journal.take({
-          token,
-          call,
-          answer: this.#answerTo(request),
-          permanent: false,
-          endsAttempt: false,
-        })
+        const answer = request.failed ? EMPTY : this.#answerTo(request)
+        journal.requests.take({ token, call, answer, permanent: false, endsAttempt: false }, true)
       } catch (error) {
-        journal.fail(error as Error)
+        journal.requests.fail(error as Error)
       }
     }
   }

@@ -67,12 +67,11 @@ export function verdictOf(error: unknown): number | 'unrecoverable' | null {
 
 /** @param hasOnlyType whether to leave out the texts and the causes of an error */
 function describe(error: unknown, hasOnlyType: (error: unknown) => boolean): JobFailure {
-  const all = new Set([error])
-  for (const each of all)
-    if (all.size < VISITS_MAX && !hasOnlyType(each))
-      for (const cause of [propertyOf(each, 'cause'), ...membersOf(each)])
-        if (cause !== undefined && cause !== null) all.add(cause)
-  const chain = [...all]
+  const chain: unknown[] = []
+  walkCauses(error, each => {
+    chain.push(each)
+    return !hasOnlyType(each)
+  })
   // The root of a chain says most, so the middle goes.
   const excess = Math.max(0, chain.length - 1 - CAUSES_MAX)
   chain.splice(1 + CAUSES_MAX / 2, excess)
@@ -90,6 +89,15 @@ function describe(error: unknown, hasOnlyType: (error: unknown) => boolean): Job
     return { type: cut(typeOf(each)), message: cut(message), stack: cut(stack) }
   })
   return new JobFailure({ ...(first as JobFailureCause), causes, truncated })
+}
+
+/** Goes through an error, its causes and its members. @param visit returns whether to go on below that one */
+export function walkCauses(error: unknown, visit: (each: unknown) => boolean): void {
+  const all = new Set([error])
+  for (const each of all)
+    if (visit(each) && all.size < VISITS_MAX)
+      for (const cause of [propertyOf(each, 'cause'), ...membersOf(each)])
+        if (cause !== undefined && cause !== null) all.add(cause)
 }
 
 /** `instanceof` for a thrown value, which may be a proxy that throws. */

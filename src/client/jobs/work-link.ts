@@ -2,7 +2,12 @@
 
 import { JOURNAL_LEVEL } from '../../base/level.ts'
 import { JobServiceService } from '../../gen/slotcast/v1/job_service.ts'
-import { JobServiceWorkRequest, type WorkOpen } from '../../gen/slotcast/v1/work.ts'
+import {
+  JobServiceWorkRequest,
+  type LateBranch,
+  ParkedJob,
+  type WorkOpen,
+} from '../../gen/slotcast/v1/work.ts'
 import { durationOf, msOf } from '../consume/duration.ts'
 import { ReplyError } from '../errors.ts'
 import type { ClientSettings } from '../options.ts'
@@ -72,9 +77,9 @@ function addNews(frame: JobServiceWorkRequest, attempt: Attempt): number {
   if (isShort) return addDone(frame, leased)
   const { token } = leased
   if (progress !== null) frame.progress.push({ token, value: progress })
-  if (outcome !== null) frame.outcomes.push({ token, outcome, failure, rethrown: [] })
+  if (outcome !== null) frame.outcomes.push({ token, outcome, failure, rethrown: attempt.rethrown })
   let bytes = token.length + (progress?.length ?? 0)
-  if (outcome?.$case === 'parked') bytes += Buffer.byteLength(outcome.value.cells.join())
+  if (outcome?.$case === 'parked') bytes += ParkedJob.encode(outcome.value).finish().length
   else if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
   return failure === undefined ? bytes : bytes + Buffer.byteLength(String(failure))
 }
@@ -89,6 +94,7 @@ export class WorkLink {
   readonly #held = new HeldAttempts()
   /** The attempts with news for the present call. */
   #unsent: Attempt[] = []
+  readonly #late: LateBranch[] = []
   #call: HeartbeatCall<JobServiceWorkRequest, WorkFrame> | null = null
   /** The present call has sent a frame. */
   #isHeard = false
@@ -178,7 +184,7 @@ export class WorkLink {
     for (const token of frame.confirmed) this.#held.confirm(token)
     const attempts = this.#hold(frame)
     for (const { token, reason } of frame.cancelled) this.#cancel(token, reason)
-    for (const answer of frame.cells) this.#held.get(answer.token)?.journal?.take(answer)
+    for (const answer of frame.cells) this.#held.get(answer.token)?.journal?.requests.take(answer)
     if (attempts.length > 0) this.#host.arrived(attempts)
   }
 
@@ -190,14 +196,15 @@ export class WorkLink {
   }
 
   #refuseCells({ journal }: Attempt): void {
-    if (this.#lacksCells) journal?.fail(new ReplyError(NO_CELLS, false, 'NOT_UPGRADED'))
+    if (this.#lacksCells) journal?.requests.fail(new ReplyError(NO_CELLS, false, 'NOT_UPGRADED'))
   }
 
   /** A handler waits for its answers without a limit, so `close` would never end while the cluster is away. */
   #giveUpRequests(): void {
     const since = performance.now() - this.#settings.deadlineMs
     for (const { journal, leased } of this.#held.all())
-      if (journal !== null && journal.waitsSince <= since) this.#cancel(leased.token, 'lost')
+      if (journal !== null && journal.requests.waitsSince <= since)
+        this.#cancel(leased.token, 'lost')
   }
 
   #hold({ jobs }: WorkFrame): Attempt[] {
@@ -258,9 +265,17 @@ export class WorkLink {
   }
 
   readonly #changed = (attempt: Attempt): void => {
+    const { journal } = attempt
+    // The outcome may be confirmed by now, and must then not be sent again.
+    if (journal?.late) {
+      this.#late.push(journal.late)
+      journal.late = null
+      this.#schedule()
+      return
+    }
     this.#noteUnsent(attempt)
     this.#refuseCells(attempt)
-    if (attempt.outcome !== null || attempt.owesStart || attempt.journal?.hasUnsent)
+    if (attempt.outcome !== null || attempt.owesStart || attempt.journal?.requests.hasUnsent)
       this.#schedule()
     else this.#progressTimer ??= setTimeout(() => this.#flush(), PROGRESS_MS)
   }
@@ -280,6 +295,7 @@ export class WorkLink {
     // The node ignores the tokens whose outcomes it has. Others may still be behind large results.
     const running = this.#isPinged ? this.#heldTokens : []
     let frame = { ...JobServiceWorkRequest.create(), open, running, drain: this.#isDraining }
+    frame.late = this.#late.splice(0)
     let bytes = 0
     const beginFrame = (): void => {
       call.write(frame)
@@ -291,7 +307,7 @@ export class WorkLink {
       attempt.isUnsent = false
       bytes += addNews(frame, attempt)
       if (attempt.journal === null) continue
-      for (const each of attempt.journal.takeUnsent()) {
+      for (const each of attempt.journal.requests.takeUnsent()) {
         // A large request may need a whole frame.
         if (bytes + each.bytes > FRAME_BYTES_SOFT_MAX) beginFrame()
         frame.cells.push(each.request)

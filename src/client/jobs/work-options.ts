@@ -76,6 +76,7 @@ export function openOf(
     takesSeries: true,
     takesFullSeries: true,
     takesCells: true,
+    takesStepErrors: true,
     group: group ?? '',
     worker,
     concurrency,

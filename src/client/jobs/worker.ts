@@ -15,6 +15,7 @@ import { Fifo } from '../session/fifo.ts'
 import { type Attempt, type Outcome, RELEASED } from './attempt.ts'
 import type { JobFailure } from './failure.ts'
 import { GROUP, Job, type JobHandler } from './job.ts'
+import type { Journal, Thrown } from './journal.ts'
 import { dataOf } from './leased-job.ts'
 import {
   decode,
@@ -216,24 +217,32 @@ export class Worker {
         : this.#handler(job)
       if (isPromise(result)) result = await result
       const isKept = attempt.leased.keepResult && result !== undefined
-      if (attempt.journal !== null && (await attempt.journal.settle())) this.#park(attempt)
+      const failure = attempt.journal && (await attempt.journal.settle(null))
+      if (failure !== null) throw failure.error
+      if (attempt.journal?.isParked) this.#park(attempt, attempt.journal)
       else this.#end(attempt, isKept ? doneWith(attempt, result) : DONE)
     } catch (error) {
-      if (attempt.journal !== null && (await attempt.journal.settle())) this.#park(attempt)
-      else if (inner?.scope) inner.scope.runInAsyncScope(this.#fail, this, attempt, error, job)
-      else this.#fail(attempt, error, job)
+      const { journal } = attempt
+      const failure = journal === null ? { error } : await journal.settle({ error })
+      if (failure === null) this.#park(attempt, journal as Journal)
+      else if (inner?.scope)
+        inner.scope.runInAsyncScope(this.#fail, this, attempt, failure.error, job)
+      else this.#fail(attempt, failure.error, job)
     }
   }
 
   /** Middleware wraps the steps that are still running too, and gets no error of a handler whose job parks. */
   async #handleIn(inner: Inner, attempt: Attempt, job: Job<unknown>): Promise<unknown> {
+    let result: unknown
+    let thrown: Thrown | null = null
     try {
-      const result = await this.#callIn(inner, job)
-      return attempt.journal !== null && (await attempt.journal.settle()) ? undefined : result
+      result = await this.#callIn(inner, job)
     } catch (error) {
-      if (attempt.journal !== null && (await attempt.journal.settle())) return undefined
-      throw error
+      thrown = { error }
     }
+    const failure = attempt.journal === null ? thrown : await attempt.journal.settle(thrown)
+    if (failure !== null) throw failure.error
+    return attempt.journal?.isParked ? undefined : result
   }
 
   #callIn(inner: Inner, job: Job<unknown>): unknown {
@@ -244,11 +253,8 @@ export class Worker {
     }
   }
 
-  #park(attempt: Attempt): void {
-    this.#end(attempt, {
-      $case: 'parked',
-      value: { cells: attempt.journal?.parkedFor ?? [], caught: [], runsAgain: false },
-    })
+  #park(attempt: Attempt, journal: Journal): void {
+    this.#end(attempt, { $case: 'parked', value: journal.takeParked() })
   }
 
   #fail(attempt: Attempt, error: unknown, job: Job<unknown> | null): void {

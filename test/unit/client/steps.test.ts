@@ -88,7 +88,10 @@ test('large results have frames of their own, and the outcome names all cells th
       void job.sleep('nap', 1)
       void job.waitFor('go')
     })
-    assert.deepEqual(outcome, { $case: 'parked', value: { cells: ['nap', 'go'] } })
+    assert.deepEqual(outcome, {
+      $case: 'parked',
+      value: { cells: ['nap', 'go'], caught: [], runsAgain: true },
+    })
     const results = seen.frames.map(({ cells }) =>
       cells.filter(each => each.kind.$case === 'result'),
     )
@@ -110,7 +113,10 @@ test('a step parks with a call inside it even if its function catches that, unli
       void job.step('beside', () => orFallback(outer))
       void job.step('late', () => orFallback(outer.catch(() => job.sleep('never asked for', 1))))
     })
-    assert.deepEqual(outcome, { $case: 'parked', value: { cells: ['kids'] } })
+    assert.deepEqual(outcome, {
+      $case: 'parked',
+      value: { cells: ['kids'], caught: [], runsAgain: true },
+    })
     assert.deepEqual(stored, ['beside'])
   }))
 

@@ -1,27 +1,53 @@
 // Answers the requests of a worker's handlers for steps, sleeps, signals and children.
 //
 // A request first reads its cell, so a handler that runs again writes nothing for what it has finished. A cell that is
-// not complete is opened, which also does what time has made due. If it still is not complete, the job must park.
+// not complete is opened, which also does what time has made due. If it still is not complete, the job must park
+// (branches.ts).
 // Once an attempt has come to all cells of its journal, further steps that follow at once need no read.
 
-import { JOURNAL_LEVEL } from '../../../base/level.ts'
+import { JOURNAL_LEVEL, STEP_ERRORS_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail, type Reply } from '../../../machine/replies/reply.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
 import { rangeFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import { badName, tooManyCells, valueFault } from '../../../machine/stream/journal/errors.ts'
-import { CELLS_MAX, NAME_BYTES_MAX } from '../../../machine/stream/journal/format.ts'
-import { bytesIn, textIn } from '../replies.ts'
+import { CELLS_MAX } from '../../../machine/stream/journal/format.ts'
+import { bytesIn, NO_BYTES, textIn } from '../replies.ts'
 import { levelFault } from '../settings.ts'
-import type { Attempt } from '../work/attempt.ts'
+import type { Attempt, CellUses } from '../work/attempt.ts'
+import type { Outcome } from '../work/frames.ts'
 import type { LinkHost, QueueLink } from '../work/link.ts'
-import { attemptOver, CellCall, type CellHost } from './cell-call.ts'
-import { type Answer, type CellRequest, EMPTY, PARK, passing, permanent } from './cell-messages.ts'
+import { Branches } from './branches.ts'
+import {
+  errorsFault,
+  hasErrors,
+  hasTriedNothing,
+  outlastedBy,
+  storeErrors,
+} from './caught-errors.ts'
+import { attemptOver, bytesOf, CellCall, type CellHost, type HeldJob } from './cell-call.ts'
+import {
+  type Answer,
+  type CellRequest,
+  EMPTY,
+  type Errors,
+  endingWord,
+  isName,
+  type LateBranch,
+  passing,
+  permanent,
+} from './cell-messages.ts'
 import { ChildrenCall, childrenFault, timeWord } from './children-call.ts'
 
 /** A lease counts as intact for this share of its length after the shard has confirmed it, but at most so long. */
 const FRESH_SHARE = 1 / 8
 const FRESH_MS_MAX: Ms = 250
+const LATE_MS_MAX: Ms = 3_600_000
+const HELD_BYTES_MAX = 1_024
+/** Approximate memory of an ending that is being stored, beside its text. */
+const ENDING_BYTES = 512
+
+const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
 
 const usedTwice = fail(
   'ERR an attempt has used this name twice. Each step, sleep, signal and set of children needs its own name',
@@ -33,26 +59,120 @@ export class CellCalls {
   /** The size of the requests that have no whole answer yet. */
   bytes = 0
   readonly #host: CellHost
+  #outcomeCount = 0
 
   constructor(host: CellHost) {
     this.#host = host
   }
 
+  /** How many outcomes wait until their errors are stored. */
+  get outcomeCount(): number {
+    return this.#outcomeCount
+  }
+
   take(request: CellRequest): void {
+    const held = this.#host.heldJob(request.token)
+    const isPlain = !hasErrors(request) && !held?.attempt.cells?.behindErrors.length
+    if (isPlain || !held?.attempt.isLeased) this.#serve(request, held, null)
+    else
+      this.#afterErrors(held, request, bytesOf(request), refusal =>
+        this.#serve(request, held, refusal),
+      )
+  }
+
+  noteLate({ token, cell: name, afterMs }: LateBranch): void {
+    const { commands, open } = this.#host
+    const job = open.group === WORKERS && isName(name) ? this.#host.formerJob(token) : undefined
+    if (job === undefined || commands.ports.directory.map().level < STEP_ERRORS_LEVEL) return
+    const rank = Math.min(Math.max(0, Math.ceil(afterMs)), LATE_MS_MAX)
+    const argument = endingWord({ rank, after: '' }, NO_BYTES)
+    const done = (): void => {
+      this.bytes -= ENDING_BYTES
+    }
+    this.bytes += ENDING_BYTES
+    job.stream.cells.add({ attempt: job.attempt, name, kind: 'late', argument, done })
+  }
+
+  /** Calls `finish` with what the outcome comes to, once its errors are stored. @returns false: there are none */
+  delays(token: string, outcome: Outcome, finish: (outcome: Outcome) => void): boolean {
+    const isFailure = outcome.kind === 'failed' || outcome.kind === 'rejected'
+    const held = isFailure || hasErrors(outcome) ? this.#host.heldJob(token) : undefined
+    if (!held?.attempt.isLeased || this.#host.open.group !== WORKERS) return false
+    const uses = held.attempt.cells
+    const errors = { ...outcome, outlasted: isFailure ? outlastedBy(uses, outcome) : [] }
+    if (!hasErrors(errors)) return false
+    const counted = outcome.kind === 'failed' && hasTriedNothing(uses, outcome) ? RELEASED : outcome
+    this.#outcomeCount += 1
+    this.#afterErrors(held, errors, 0, refusal => {
+      this.#outcomeCount -= 1
+      finish(refusal === null ? counted : { kind: 'failed', reason: refusal.text })
+    })
+    return true
+  }
+
+  #afterErrors(
+    held: HeldJob,
+    errors: Errors,
+    ownBytes: number,
+    next: (refusal: ErrorReply | null) => void,
+  ): void {
+    const { behindErrors } = this.#usesOf(held.attempt)
+    const { caught = [], rethrown = [] } = errors
+    const bytes =
+      caught.reduce((sum, { error }) => sum + error.length, ownBytes) +
+      ENDING_BYTES * (1 + caught.length + rethrown.length)
+    const end = (refusal: ErrorReply | null): void => {
+      this.bytes -= bytes
+      behindErrors.shift()
+      next(refusal)
+      // A call from here would nest as deeply as the list is long.
+      if (behindErrors.length > 0) this.#host.commands.soon(() => this.#resume(behindErrors))
+    }
+    this.bytes += bytes
+    behindErrors.push(() => {
+      const fault = errorsFault(errors)
+      if (fault === null && this.#host.open.group === WORKERS) storeErrors(held, errors, end)
+      else end(fault)
+    })
+    if (behindErrors.length === 1) behindErrors[0]?.()
+  }
+
+  #resume(behindErrors: readonly (() => void)[]): void {
+    behindErrors[0]?.()
+    this.#host.proceed()
+  }
+
+  #usesOf(attempt: Attempt): CellUses {
     const host = this.#host
-    const { token, call, name } = request
-    const held = host.heldJob(token)
-    const refusal = held?.attempt.isLeased ? this.#refusalOf(held.attempt, request) : null
+    attempt.cells ??= {
+      ...{ byName: new Map(), existingCount: 0, isCaughtUp: false, confirmedAt: 0 },
+      branches: host.open.takesStepErrors ? new Branches(host, attempt) : null,
+      errors: new Map(),
+      hasFailedStep: false,
+      behindErrors: [],
+    }
+    return attempt.cells
+  }
+
+  /** @param unstored why the errors before the request could not be stored */
+  #serve(request: CellRequest, held: HeldJob | undefined, unstored: ErrorReply | null): void {
+    const host = this.#host
+    const { token, call, name, within = [], previous = '' } = request
+    const refusal = held?.attempt.isLeased
+      ? unstored
+        ? passing(unstored)
+        : this.#refusalOf(held.attempt, request)
+      : null
     if (!held?.attempt.isLeased || refusal !== null) {
       if (held !== undefined) held.attempt.lacksCell = true
       host.answer({ token, call, answer: refusal ?? passing(attemptOver) })
       return
     }
-    const { attempt } = held
-    attempt.cells ??= { byName: new Map(), existingCount: 0, isCaughtUp: false, confirmedAt: 0 }
-    const { byName, isCaughtUp, confirmedAt } = attempt.cells
+    const uses = this.#usesOf(held.attempt)
+    const { byName, isCaughtUp, confirmedAt, branches } = uses
+    uses.hasFailedStep ||= request.kind === 'failed'
     const earlier = byName.get(name)
-    const isResult = request.kind === 'result'
+    const isResult = request.kind === 'result' || request.kind === 'failed'
     // A repetition shares the answer of the open request, but the answer to a step is none to its result.
     if (earlier?.isOpen === true && (earlier.isResult || !isResult)) return
     const isNewStep =
@@ -60,10 +180,12 @@ export class CellCalls {
       earlier === undefined &&
       request.kind === 'step' &&
       this.#isFresh(confirmedAt, held.stream.link)
-    const use = { call, isResult, isOpen: !isNewStep, exists: earlier?.exists === true }
+    const use = { call, isResult, isOpen: true, exists: earlier?.exists === true }
     byName.set(name, use)
-    if (isNewStep) host.answer({ token, call, answer: EMPTY })
-    else serve(request, new CellCall(this, host, request, held, use))
+    const turn = branches?.begin(name, call, within, isName(previous) ? previous : '') ?? null
+    const served = new CellCall(this, host, request, held, use, turn)
+    if (isNewStep) served.run(EMPTY)
+    else serve(request, served)
   }
 
   /** After a longer pause the lease may have ended unnoticed, and another attempt may have stored the step. */
@@ -90,13 +212,6 @@ export class CellCalls {
   }
 }
 
-/** A UTF-16 unit takes at most three bytes in UTF-8, so the bytes of a short name need no counting. */
-function isName(name: string): boolean {
-  return (
-    name !== '' && (3 * name.length <= NAME_BYTES_MAX || Buffer.byteLength(name) <= NAME_BYTES_MAX)
-  )
-}
-
 function timeFault(what: string, ms: Ms | undefined): ErrorReply | null {
   return rangeFault(what, Math.max(0, ms ?? 0), 0)
 }
@@ -104,7 +219,7 @@ function timeFault(what: string, ms: Ms | undefined): ErrorReply | null {
 function argumentFault(request: CellRequest, { commands }: LinkHost): ErrorReply | null {
   if (request.kind === 'result') return valueFault(request.value.length)
   if (request.kind === 'sleep') return timeFault('the time of a sleep in ms', request.ms)
-  if (request.kind === 'step') return null
+  if (request.kind === 'step' || request.kind === 'failed') return null
   return (
     timeFault('the timeout in ms', request.timeoutMs) ??
     (request.kind === 'children' ? childrenFault(commands, request) : null)
@@ -112,23 +227,51 @@ function argumentFault(request: CellRequest, { commands }: LinkHost): ErrorReply
 }
 
 function serve(request: CellRequest, call: CellCall): void {
-  if (request.kind === 'children') {
-    new ChildrenCall(call, request).start()
-    return
-  }
+  if (request.kind === 'children') new ChildrenCall(call, request).start()
+  else if (request.kind === 'step') readStep(call)
+  else if (request.kind === 'failed') call.afterFunction(() => call.end(EMPTY))
   // The value is copied, or it would keep its whole frame in memory.
-  const sent = request.kind === 'result' ? Buffer.from(request.value) : null
-  const conclude = ([state, value]: readonly Reply[]): void => {
-    const hasValue = textIn(state) === 'done' && request.kind !== 'sleep'
-    if (sent !== null && textIn(state) === 'stored') call.end({ kind: 'value', value: sent })
-    else if (hasValue) call.end({ kind: 'value', value: bytesIn(value) })
-    else call.end(textIn(state) === 'waiting' ? PARK : EMPTY)
+  else if (request.kind === 'result') storeResult(call, Buffer.from(request.value))
+  else serveWait(call, request.kind, request.kind === 'sleep' ? request.ms : request.timeoutMs)
+}
+
+function answerOf([state, value]: readonly Reply[]): Answer {
+  const kind = textIn(state) === 'done' ? 'value' : textIn(state) === 'failed' ? 'thrown' : null
+  return kind === null ? EMPTY : { kind, value: bytesIn(value) }
+}
+
+/** Ends the call for a step or a signal that is complete. A large value does not wait in memory, but is read again. */
+function conclude(call: CellCall, items: readonly Reply[]): void {
+  if (call.hasCompany && bytesIn(items[1]).length > HELD_BYTES_MAX)
+    call.inTurn(items, () => call.ask(null, again => call.end(answerOf(again))))
+  else endInTurn(call, items, answerOf(items))
+}
+
+function endInTurn(call: CellCall, items: readonly Reply[], answer: Answer): void {
+  call.inTurn(items, () => call.end(answer))
+}
+
+function readStep(call: CellCall): void {
+  call.ask(null, items => (textIn(items[0]) === 'empty' ? call.run(EMPTY) : conclude(call, items)))
+}
+
+function storeResult(call: CellCall, value: Buffer): void {
+  const end = (items: readonly Reply[]): void =>
+    call.end(textIn(items[0]) === 'stored' ? { kind: 'value', value } : answerOf(items))
+  call.afterFunction(order =>
+    order?.after ? call.ask(endingWord(order, value), end, 'result') : call.ask(value, end),
+  )
+}
+
+function serveWait(call: CellCall, kind: 'sleep' | 'signal', ms: Ms | undefined): void {
+  const open = (): void => call.ask(timeWord(ms), take)
+  const take = (items: readonly Reply[]): void => {
+    // Only a write finds that a time is over.
+    if (textIn(items[0]) === 'waiting')
+      call.wait(ms === undefined ? () => call.ask(null, take) : open)
+    else if (textIn(items[0]) === 'empty') open()
+    else if (kind === 'sleep') endInTurn(call, items, EMPTY)
+    else conclude(call, items)
   }
-  if (request.kind === 'result' || request.kind === 'step') call.ask(sent, conclude)
-  else
-    call.ask(null, items => {
-      const ms = request.kind === 'sleep' ? request.ms : request.timeoutMs
-      if (['done', 'timeout'].includes(textIn(items[0]))) conclude(items)
-      else call.ask(timeWord(ms), conclude)
-    })
+  call.ask(null, items => (textIn(items[0]) === 'waiting' ? open() : take(items)))
 }

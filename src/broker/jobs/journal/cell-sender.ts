@@ -2,7 +2,7 @@
 
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, type Reply, ZERO } from '../../../machine/replies/reply.ts'
-import type { CellKind } from '../../../machine/stream/journal/format.ts'
+import type { CellKind, Ending } from '../../../machine/stream/journal/format.ts'
 import { reasonOf, type Word } from '../commands.ts'
 import { itemsOf } from '../replies.ts'
 import type { Attempt } from '../work/attempt.ts'
@@ -17,7 +17,7 @@ const BYTES_SOFT_MAX = 256 * 1024
 export type CellCommand = {
   readonly attempt: Attempt
   readonly name: string
-  readonly kind: CellKind
+  readonly kind: CellKind | Ending
   readonly argument: Word | null
   /** An error is OOM, DATALOSS, or the shard's refusal of this cell. */
   done(reply: Reply): void

@@ -13,20 +13,21 @@ export type ChildSelection = {
   readonly token: string
   readonly tenant: Buffer
   readonly marks: string
-  readonly parent?: readonly Word[]
+  /** The words after the index. */
+  readonly rest?: readonly Word[]
 }
 
 /** @param take gets the items of a page after its first. The next page is read when it calls `goOn` */
 export function throughChildren(
   commands: JobCommands,
   layout: Layout,
-  { action, token, tenant, marks, parent = [] }: ChildSelection,
+  { action, token, tenant, marks, rest = [] }: ChildSelection,
   take: (items: readonly Reply[], goOn: Done<null>) => void,
   done: Done<null>,
 ): void {
   const read = (key: string, first: number, end: Done<null>): void =>
     commands.persist(
-      ['XJOB', 'CHILDREN', key, action, token, tenant, marks, String(first), ...parent],
+      ['XJOB', 'CHILDREN', key, action, token, tenant, marks, String(first), ...rest],
       onSuccess(end, reply => {
         const [next, ...items] = itemsOf(reply)
         const isLast = numberIn(next) >= marks.length

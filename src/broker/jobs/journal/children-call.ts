@@ -9,6 +9,7 @@ import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { type ErrorReply, fail, type Reply, ZERO } from '../../../machine/replies/reply.ts'
+import { rangeFault } from '../../../machine/stream/jobs/queue-settings.ts'
 import type { ChildrenPhase } from '../../../machine/stream/journal/commands/cell-reply.ts'
 import {
   BATCH_MAX,
@@ -24,7 +25,7 @@ import { Locator } from '../locator.ts'
 import { bytesIn, itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import { countFault, nameFault } from '../settings.ts'
 import type { CellCall } from './cell-call.ts'
-import { type ChildResult, type NewChildren, PARK, permanent } from './cell-messages.ts'
+import { type ChildResult, fatal, type NewChildren, permanent } from './cell-messages.ts'
 import { throughChildren } from './child-pages.ts'
 
 const TOKEN_BYTES = 12
@@ -35,7 +36,7 @@ const NAMED_FAILURES_MAX = 3
 const LOST = 'its queue no longer has it'
 
 const listChanged = fail(
-  'ERR the children differ from those of an earlier attempt, which has begun to add them. Make their list in a step, so that it stays the same',
+  'ERR the children differ from those of an earlier attempt, which has added them. Make their list in a step, so that it stays the same',
 )
 const ownOrder = fail(
   "ERR a child in its parent's queue cannot have the parent's order, since each would wait for the other",
@@ -47,6 +48,7 @@ type OpenCell = Readonly<Record<'state' | 'queue' | 'token' | 'marks', string>> 
   readonly phase: ChildrenPhase
   readonly tenant: Buffer
   readonly parent: Buffer
+  readonly items: readonly Reply[]
 }
 
 /** A handler that waits until a date asks for a negative time when it runs again, so that counts as over. */
@@ -59,7 +61,7 @@ function cellIn(items: readonly Reply[]): OpenCell {
   return {
     ...{ state: textIn(state), queue: textIn(queue), token: textIn(token), marks: textIn(marks) },
     ...{ digest: numberIn(digest), phase: textIn(phase) as ChildrenPhase },
-    ...{ tenant: bytesIn(tenant), parent: bytesIn(parent) },
+    ...{ tenant: bytesIn(tenant), parent: bytesIn(parent), items },
   }
 }
 
@@ -67,8 +69,12 @@ function bytesOf({ data, fields = [] }: NewJob): number {
   return fields.reduce((sum, { name, value }) => sum + name.length + value.length, data.length)
 }
 
+function digestOf(jobs: readonly NewJob[]): number {
+  return jobs.reduce((sum, { data }) => crc32(data, crc32(`${data.length}`, sum)), 0)
+}
+
 export function childrenFault(commands: JobCommands, request: NewChildren): ErrorReply | null {
-  const { queue, jobs, partitions } = request
+  const { queue, jobs, partitions, rememberMs } = request
   const { level } = commands.ports.directory.map()
   if (jobs.length > CHILDREN_MAX)
     return fail(`ERR one call has at most ${CHILDREN_MAX} children, and this one has more`)
@@ -83,21 +89,33 @@ export function childrenFault(commands: JobCommands, request: NewChildren): Erro
         : jobFault({ ...job, id: 'child' }, level)
     if (fault !== null) return fault
   }
-  return nameFault(queue) ?? countFault(queue, partitions, level)
+  return (
+    nameFault(queue) ??
+    countFault(queue, partitions, level) ??
+    rangeFault('the time to remember in ms', rememberMs, 1)
+  )
 }
 
 export class ChildrenCall {
   readonly #call: CellCall
-  readonly #request: NewChildren
+  /** It has no jobs once they are no longer needed, since the call may then wait for long. */
+  #request: NewChildren
+  readonly #count: number
+  readonly #digest: number
   readonly #commands: JobCommands
   /** Ends the call. */
   readonly #fail: Done<never>
 
   constructor(call: CellCall, request: NewChildren) {
     this.#call = call
-    this.#request = request
+    this.#request = call.knowsEndings ? request : { ...request, rememberMs: undefined }
+    this.#count = request.jobs.length
+    this.#digest = digestOf(request.jobs)
     this.#commands = call.link.host.commands
-    this.#fail = reply => call.refused(reply)
+    this.#fail = reply => {
+      call.refused(reply)
+      call.host.proceed()
+    }
   }
 
   start(): void {
@@ -135,30 +153,25 @@ export class ChildrenCall {
     new Locator(commands, queue).using<null>(check, error => error && this.#fail(error), true)
   }
 
-  #digest(): number {
-    return this.#request.jobs.reduce(
-      (sum, { data }) => crc32(data, crc32(`${data.length}`, sum)),
-      0,
-    )
+  /** Whether the handler's list is the one of the cell. Otherwise it would get the results of other items. */
+  #isSame({ queue, marks, digest }: OpenCell): boolean {
+    return queue === this.#request.queue && marks.length === this.#count && digest === this.#digest
   }
 
   #open(): void {
     const { queue, jobs, timeoutMs } = this.#request
     const token = Buffer.from(this.#commands.ports.random.bytes(TOKEN_BYTES)).toString('hex')
-    const digest = this.#digest()
+    const digest = this.#digest
     this.#call.ask(`${timeWord(timeoutMs)} ${jobs.length} ${digest} ${token} ${queue}`, items => {
       const cell = cellIn(items)
-      const isSame =
-        cell.queue === queue && cell.marks.length === jobs.length && cell.digest === digest
-      if (cell.state !== 'waiting' || cell.phase === 'hold') this.#conclude(cell)
+      if (!this.#isSame(cell)) this.#call.end(fatal(listChanged))
+      else if (cell.state !== 'waiting' || cell.phase === 'hold') this.#conclude(cell)
       else if (cell.token === token) this.#add(cell, [...jobs.keys()])
-      else if (cell.phase === 'add' && !isSame) this.#call.end(permanent(listChanged))
-      else this.#lookUp(cell, isSame)
+      else this.#lookUp(cell)
     })
   }
 
-  /** @param isSame the handler's list is the one of the cell */
-  #lookUp(cell: OpenCell, isSame: boolean): void {
+  #lookUp(cell: OpenCell): void {
     const { token, tenant, marks, phase } = cell
     const absent = new Set([...marks].flatMap((mark, index) => (mark === MARK.open ? index : [])))
     let latest = cell
@@ -191,14 +204,15 @@ export class ChildrenCall {
     const action = phase === 'retry' ? 'RETRY' : 'LOOK'
     const finish = onSuccess<null>(this.#fail, () => {
       if (phase === 'look') markLost([...absent])
-      else if (absent.size > 0 && !isSame) this.#fail(listChanged)
       else this.#add(cell, [...absent])
     })
     const commands = this.#commands
-    // The handler may name another queue by now. That of the cell may get its partitions during this call.
+    const { rememberMs } = this.#request
+    const rest = rememberMs === undefined ? [] : [String(rememberMs)]
+    // The queue may get its partitions during this call.
     new Locator(commands, cell.queue).using<null>(
       (layout, end) =>
-        throughChildren(commands, layout, { action, token, tenant, marks }, take, end),
+        throughChildren(commands, layout, { action, token, tenant, marks, rest }, take, end),
       finish,
       true,
     )
@@ -206,7 +220,7 @@ export class ChildrenCall {
 
   /** @param rest the indexes of the children that are missing */
   #add(cell: OpenCell, rest: number[]): void {
-    const { queue, jobs, partitions } = this.#request
+    const { queue, jobs, partitions, rememberMs } = this.#request
     const { token, parent } = cell
     const tenant = cell.tenant.toString()
     const batch: NewJob[] = []
@@ -228,7 +242,7 @@ export class ChildrenCall {
         sealed => this.#conclude(sealed),
       )
     else {
-      const request = { queue, jobs: batch, partitions, useTable: true, isBatch: true }
+      const request = { queue, jobs: batch, partitions, rememberMs, useTable: true, isBatch: true }
       const fault = addJobs(this.#commands, request, added => {
         const error = added.find(each => isError(each))
         if (error === undefined) this.#add(cell, rest.slice(batch.length))
@@ -255,8 +269,17 @@ export class ChildrenCall {
   }
 
   #conclude(cell: OpenCell): void {
-    if (cell.state === 'waiting') this.#call.end(PARK)
-    else this.#call.host.whenDrained(() => this.#sendOutcomes(cell, 0, [], 0))
+    const call = this.#call
+    this.#request = { ...this.#request, jobs: [] }
+    if (cell.state === 'waiting') call.wait(() => this.#look())
+    else if (!this.#isSame(cell)) call.end(fatal(listChanged))
+    else
+      call.inTurn(cell.items, () => call.host.whenDrained(() => this.#sendOutcomes(cell, 0, [], 0)))
+    call.host.proceed()
+  }
+
+  #look(): void {
+    this.#call.ask(null, items => this.#conclude(cellIn(items)))
   }
 
   /** @param named the first failures so far, as text */
@@ -265,6 +288,7 @@ export class ChildrenCall {
     const { length } = cell.marks
     const words = ['XJOB', 'OUTCOMES', call.link.key, call.attempt.entry, call.name, String(first)]
     this.#commands.persist(words, reply => {
+      if (isError(reply)) return this.#fail(reply)
       if (reply.kind !== 'array') return call.refused(reply)
       const outcomes = outcomesIn(reply, cell.token, first)
       let failed = failedBefore
@@ -280,9 +304,13 @@ export class ChildrenCall {
       const summary = `${failed} of the ${length} children of '${call.name}' failed: ${named.join('; ')}`
       const failure = more || failed === 0 ? '' : summary
       const part = { kind: 'children', first, outcomes, more, failure } as const
-      if (!more) return call.end(part)
-      call.tell(part)
-      call.host.whenDrained(() => this.#sendOutcomes(cell, next, named, failed))
+      if (more) {
+        call.tell(part)
+        call.host.whenDrained(() => this.#sendOutcomes(cell, next, named, failed))
+      } else {
+        call.end(part)
+        call.host.proceed()
+      }
     })
   }
 }

@@ -178,7 +178,13 @@ function recallsOf(commands: JobCommands, source: Buffer, all: readonly Letter[]
     .map(letter => {
       const [queue = '', token = '', tenant = '', marks = '', ...rest] = letter.words
       const parent = [source, ...rest.map(bytesOf)]
-      const selection = { action: 'REMOVE', token, marks, tenant: bytesOf(tenant), parent } as const
+      const selection = {
+        action: 'REMOVE',
+        token,
+        marks,
+        tenant: bytesOf(tenant),
+        rest: parent,
+      } as const
       const send = (done: Done<unknown>): void =>
         new Locator(commands, utf8Of(queue)).using<null>(
           (layout, end) =>

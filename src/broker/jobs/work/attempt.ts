@@ -10,6 +10,7 @@
 import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Cancel } from '../../forwarding/port.ts'
+import type { Branches } from '../journal/branches.ts'
 
 export type CancelReason = 'timeout' | 'removed' | 'lost'
 
@@ -77,6 +78,14 @@ export type CellUses = {
   isCaughtUp: boolean
   /** When the newest command was sent that has found the lease intact, in monotonic time. */
   confirmedAt: Ms
+  /** Null: the worker does not report the errors of steps, so each answer goes out at once. */
+  readonly branches: Branches | null
+  /** The steps with recorded errors, and whether each has outlasted a failed attempt. */
+  readonly errors: Map<string, boolean>
+  /** A step's function has thrown in this attempt. */
+  hasFailedStep: boolean
+  /** What waits until caught errors are stored, the first of which is being stored. */
+  readonly behindErrors: (() => void)[]
 }
 
 export class Attempt {

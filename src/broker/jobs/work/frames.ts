@@ -16,8 +16,14 @@ import {
   workerFault,
 } from '../../../machine/stream/jobs/queue-settings.ts'
 import { badName } from '../../../machine/stream/journal/errors.ts'
-import { CELLS_MAX, NAME_BYTES_MAX } from '../../../machine/stream/journal/format.ts'
-import type { CellAnswer, CellRequest } from '../journal/cell-messages.ts'
+import { CELLS_MAX } from '../../../machine/stream/journal/format.ts'
+import {
+  type CellAnswer,
+  type CellRequest,
+  type Errors,
+  isName,
+  type LateBranch,
+} from '../journal/cell-messages.ts'
 import type { EntryField } from '../replies.ts'
 import { countFault, levelFault, nameFault } from '../settings.ts'
 import { Attempt, type CancelReason } from './attempt.ts'
@@ -40,19 +46,22 @@ export type WorkOpen = {
   readonly takesSeries?: boolean
   readonly takesFullSeries?: boolean
   readonly takesCells?: boolean
+  readonly takesStepErrors?: boolean
 }
 
-export type Outcome =
-  | { readonly kind: 'done'; readonly result: Uint8Array }
-  | { readonly kind: 'doneWithoutResult'; readonly reason: string }
-  | {
-      readonly kind: 'failed' | 'rejected'
-      readonly reason: string
-      /** The handler's error, from `encodeFailure`. */
-      readonly failure?: Uint8Array | undefined
-    }
-  | { readonly kind: 'released'; readonly delayMs: Ms }
-  | { readonly kind: 'parked'; readonly cells: readonly string[] }
+export type Outcome = Errors &
+  (
+    | { readonly kind: 'done'; readonly result: Uint8Array }
+    | { readonly kind: 'doneWithoutResult'; readonly reason: string }
+    | {
+        readonly kind: 'failed' | 'rejected'
+        readonly reason: string
+        /** The handler's error, from `encodeFailure`. */
+        readonly failure?: Uint8Array | undefined
+      }
+    | { readonly kind: 'released'; readonly delayMs: Ms }
+    | { readonly kind: 'parked'; readonly cells: readonly string[] }
+  )
 
 export type WorkerFrame = {
   readonly running?: readonly string[]
@@ -61,6 +70,7 @@ export type WorkerFrame = {
   readonly outcomes?: readonly { readonly token: string; readonly outcome: Outcome }[]
   readonly done?: readonly TokenSeries[]
   readonly cells?: readonly CellRequest[]
+  readonly late?: readonly LateBranch[]
   readonly drain?: boolean
 }
 
@@ -113,7 +123,6 @@ export interface WorkClient {
 export function outcomeFault(outcome: Outcome): ErrorReply | null {
   if (outcome.kind === 'released') return rangeFault('the delay in ms', outcome.delayMs, 0)
   if (outcome.kind !== 'parked') return null
-  const isName = (name: string): boolean => name !== '' && Buffer.byteLength(name) <= NAME_BYTES_MAX
   return (
     rangeFault('the number of cells of a parked job', outcome.cells.length, 1, CELLS_MAX) ??
     (outcome.cells.every(isName) ? null : badName)

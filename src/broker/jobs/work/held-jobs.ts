@@ -44,6 +44,10 @@ const needsCells = fail(
   'A job has steps or signals, so it waits for a worker whose library is of release 0.6 or later',
 )
 
+const needsStepErrors = fail(
+  'A job has the recorded error of a step, so it waits for a worker whose library is of release 0.7 or later',
+)
+
 export class HeldJobs {
   /** A job is missing from this map while it belongs to a series. */
   readonly byToken = new TurnoverMap<string, Attempt>()
@@ -133,8 +137,9 @@ export class HeldJobs {
       sender.add(attempt, data === undefined ? NO_DATA : RELEASED, () => {})
       return false
     }
-    if (read.hasJournal && link.host.open.takesCells !== true) {
-      link.warnOf(needsCells)
+    const { takesCells, takesStepErrors } = link.host.open
+    if ((read.hasJournal && !takesCells) || (read.hasErrors && !takesStepErrors)) {
+      link.warnOf(read.hasErrors ? needsStepErrors : needsCells)
       sender.add(attempt, FOR_ANOTHER, () => {})
       return false
     }

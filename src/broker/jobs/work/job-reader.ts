@@ -83,10 +83,15 @@ export type ReadEntry = {
   readonly hasJournal: boolean
   /** The pattern of its origin (machine/stream/jobs/origins.ts). */
   readonly origin: string
+  /** Its journal has errors that a handler has caught. */
+  readonly hasErrors: boolean
 }
 
 /** New entries that the reply has in one piece. Its facts are those of the last one. */
-export type ReadSlice = Omit<ReadEntry, 'entry' | 'fields' | 'delivery' | 'hasJournal'> & {
+export type ReadSlice = Omit<
+  ReadEntry,
+  'entry' | 'fields' | 'delivery' | 'hasJournal' | 'hasErrors'
+> & {
   readonly slice: BlockSlice
   entries(): ReadEntry[]
 }
@@ -440,6 +445,7 @@ export class JobReader implements BacklogReader {
       left: left && numberIn(left),
       isUnworked: ttl !== undefined && numberIn(ttl) === 0,
       hasJournal: journal !== undefined,
+      hasErrors: numberIn(journal) === 2,
     }
     if (withLease && third?.kind === 'integer') {
       this.#link.leaseMs = numberIn(fourth)

@@ -14,10 +14,11 @@ import type { CellHost } from '../journal/cell-call.ts'
 import { CellCalls } from '../journal/cell-calls.ts'
 import { answerBytes, type CellAnswer } from '../journal/cell-messages.ts'
 import type { Announcers } from './announcer.ts'
-import type { Attempt, CancelReason, StreamLocation } from './attempt.ts'
+import { Attempt, type CancelReason, type StreamLocation } from './attempt.ts'
 import type { Backlogs } from './backlog.ts'
 import {
   type NodeFrame,
+  type Outcome,
   outcomeFault,
   type WorkClient,
   type WorkerFrame,
@@ -163,6 +164,7 @@ export class WorkSession implements QueueHost, CellHost {
     outcomes = [],
     done = [],
     cells = [],
+    late = [],
     drain,
   }: WorkerFrame): void {
     if (!this.#all.has(this)) return
@@ -175,9 +177,12 @@ export class WorkSession implements QueueHost, CellHost {
       else this.giveUp(fault)
     }
     for (const request of cells) this.#cells.take(request)
+    for (const branch of late) this.#cells.noteLate(branch)
     for (const { token, outcome } of outcomes) {
       const fault = outcomeFault(outcome)
-      if (fault === null && held.finish(token, outcome)) continue
+      const finish = (stored: Outcome): boolean => held.finish(token, stored)
+      if (fault === null && (this.#cells.delays(token, outcome, finish) || finish(outcome)))
+        continue
       this.giveUp(fault ?? unknownToken)
       this.#hasLeft = true
     }
@@ -269,7 +274,8 @@ export class WorkSession implements QueueHost, CellHost {
       const isSettled = this.streams.every(
         ({ reader, sender }) => reader.phase === 'ended' && sender.count === 0,
       )
-      if (isSettled && (this.#hasLeft || this.#held.count === 0)) this.#end(this.#error)
+      const hasLeft = this.#hasLeft && this.#cells.outcomeCount === 0
+      if (isSettled && (hasLeft || this.#held.count === 0)) this.#end(this.#error)
     } else if (!this.#isReady && this.#queues.every(({ isSetUp }) => isSetUp)) {
       this.#isReady = true
       this.#out().ready = true
@@ -297,6 +303,16 @@ export class WorkSession implements QueueHost, CellHost {
 
   heldJob(token: string): ReturnType<CellHost['heldJob']> {
     return this.#held.heldJob(token)
+  }
+
+  formerJob(token: string): ReturnType<CellHost['formerJob']> {
+    const attempt = Attempt.of(token, this.#queues.length)
+    if (attempt === null) return undefined
+    const { queue, index, count } = attempt.location
+    const stream = this.streams.find(
+      ({ location: at }) => at.queue === queue && at.index === index && at.count === count,
+    )
+    return stream && { attempt, stream }
   }
 
   answer(answer: CellAnswer): void {

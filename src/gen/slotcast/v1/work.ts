@@ -35,6 +35,8 @@ export interface JobServiceWorkRequest {
   done: TokenSeries[];
   /** Requests of running handlers. A new call repeats those that have no whole answer yet. */
   cells: CellRequest[];
+  /** Branches that were still busy when their job parked. They may come after the job's outcome, and get no answer. */
+  late: LateBranch[];
 }
 
 /** The worker and its queues. */
@@ -296,6 +298,19 @@ export interface CaughtError {
   previous: string;
 }
 
+/**
+ * A branch of a handler has made a call after the answer `park`, and not because it has caught that. The job runs again,
+ * and its wait then stands long enough for the branch. Send at most one for each attempt. It needs cluster version 17.
+ */
+export interface LateBranch {
+  /** The job's token. */
+  token: string;
+  /** The name of the first cell that has got the answer `park`. */
+  cell: string;
+  /** The time from that answer to the call. */
+  after: Duration | undefined;
+}
+
 /** A wait for a signal. */
 export interface SignalWait {
   /** It counts from the first request. If unset, there is no limit. */
@@ -394,7 +409,17 @@ export interface ParkedJob {
 }
 
 function createBaseJobServiceWorkRequest(): JobServiceWorkRequest {
-  return { open: undefined, running: [], progress: [], outcomes: [], drain: false, started: [], done: [], cells: [] };
+  return {
+    open: undefined,
+    running: [],
+    progress: [],
+    outcomes: [],
+    drain: false,
+    started: [],
+    done: [],
+    cells: [],
+    late: [],
+  };
 }
 
 export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
@@ -422,6 +447,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     }
     for (const v of message.cells) {
       CellRequest.encode(v!, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.late) {
+      LateBranch.encode(v!, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -503,6 +531,14 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
             message.cells.push(CellRequest.decode(reader, reader.uint32()));
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.late.push(LateBranch.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -529,6 +565,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
       started: globalThis.Array.isArray(object?.started) ? object.started.map((e: any) => JobStart.fromJSON(e)) : [],
       done: globalThis.Array.isArray(object?.done) ? object.done.map((e: any) => TokenSeries.fromJSON(e)) : [],
       cells: globalThis.Array.isArray(object?.cells) ? object.cells.map((e: any) => CellRequest.fromJSON(e)) : [],
+      late: globalThis.Array.isArray(object?.late) ? object.late.map((e: any) => LateBranch.fromJSON(e)) : [],
     };
   },
 
@@ -558,6 +595,9 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     if (message.cells?.length) {
       obj.cells = message.cells.map((e) => CellRequest.toJSON(e));
     }
+    if (message.late?.length) {
+      obj.late = message.late.map((e) => LateBranch.toJSON(e));
+    }
     return obj;
   },
 
@@ -574,6 +614,7 @@ export const JobServiceWorkRequest: MessageFns<JobServiceWorkRequest> = {
     message.started = object.started?.map((e) => JobStart.fromPartial(e)) || [];
     message.done = object.done?.map((e) => TokenSeries.fromPartial(e)) || [];
     message.cells = object.cells?.map((e) => CellRequest.fromPartial(e)) || [];
+    message.late = object.late?.map((e) => LateBranch.fromPartial(e)) || [];
     return message;
   },
 };
@@ -2448,6 +2489,109 @@ export const CaughtError: MessageFns<CaughtError> = {
     message.name = object.name ?? "";
     message.error = object.error ?? Buffer.alloc(0);
     message.previous = object.previous ?? "";
+    return message;
+  },
+};
+
+function createBaseLateBranch(): LateBranch {
+  return { token: "", cell: "", after: undefined };
+}
+
+export const LateBranch: MessageFns<LateBranch> = {
+  encode(message: LateBranch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    if (message.cell !== "") {
+      writer.uint32(18).string(message.cell);
+    }
+    if (message.after !== undefined) {
+      Duration.encode(message.after, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LateBranch {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLateBranch();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.cell = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): LateBranch {
+    return {
+      token: isSet(object.token) ? globalThis.String(object.token) : "",
+      cell: isSet(object.cell) ? globalThis.String(object.cell) : "",
+      after: isSet(object.after) ? Duration.fromJSON(object.after) : undefined,
+    };
+  },
+
+  toJSON(message: LateBranch): unknown {
+    const obj: any = {};
+    if (message.token !== "") {
+      obj.token = message.token;
+    }
+    if (message.cell !== "") {
+      obj.cell = message.cell;
+    }
+    if (message.after !== undefined) {
+      obj.after = Duration.toJSON(message.after);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<LateBranch>): LateBranch {
+    return LateBranch.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LateBranch>): LateBranch {
+    const message = createBaseLateBranch();
+    message.token = object.token ?? "";
+    message.cell = object.cell ?? "";
+    message.after = (object.after !== undefined && object.after !== null)
+      ? Duration.fromPartial(object.after)
+      : undefined;
     return message;
   },
 };

@@ -48,7 +48,7 @@ export function deliverableOf(
 /**
  * XREADGROUP WITHLEASE: each entry as its ID, its fields, its deliveries, the lease, and the group's time limit. The
  * last one also has what PEEK would count, 1 if it must run alone, and the group's CONSUMERTTL. So has a job with a
- * journal, and then a 1.
+ * journal, and then a 1, or a 2 if that has caught errors.
  */
 export function withLeases(
   found: FoundGroup,
@@ -88,7 +88,8 @@ export function withLeases(
       if (id?.kind !== 'id' || fields === undefined) return part
       const deliveries = pending.seek(id.id) ? pending.wide(PENDING_COUNT) : 0
       const items = [id, fields, integer(deliveries), lease, timeout]
-      if (journals?.has(inQueue(id.id))) return array([...items, ...ending(id.id), ONE])
+      const row = journals?.at(inQueue(id.id))
+      if (row) return array([...items, ...ending(id.id), integer(row.hasErrors ? 2 : 1)])
       return array(i === last ? items.concat(ending(id.id)) : items)
     }),
   )

@@ -1,7 +1,8 @@
 // A cell, and its bytes in a record of the table of cells. The record's `result` is its value, and `progress` the rest:
 //
-//   cell     := u8 kind, u8 flags, name, varint x 4, [children]
+//   cell     := u8 kind, u8 flags, name, varint x 4, [children], [order], [varint of lingerMs]
 //   children := queue, token, tenant, varint x 4, ID of the recall, a byte for four marks each
+//   order    := varint, name
 //
 // The numbers are in the order of the types below. Clients can load any bytes as such a record.
 
@@ -12,7 +13,16 @@ import type { TableRecord } from '../jobs/table/table-record.ts'
 import type { StreamId } from '../stream-id.ts'
 import { CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from './format.ts'
 
-const FLAG = { timedOut: 1, sealed: 2, reopened: 4 } as const
+const FLAG = {
+  timedOut: 1,
+  sealed: 2,
+  reopened: 4,
+  caught: 8,
+  ordered: 16,
+  outlasted: 32,
+  lingers: 64,
+  late: 128,
+} as const
 const DIGIT_ZERO = 0x30
 
 export type Children = {
@@ -33,6 +43,14 @@ export type Children = {
   isReopened: boolean
 }
 
+/** The place of a call among those that were open at the same time (broker/jobs/journal/call-order.ts). */
+export type Order = {
+  /** It is higher than the rank that `after` had then. */
+  readonly rank: number
+  /** The name of the call that has ended just before; empty: none. */
+  readonly after: string
+}
+
 /** Texts are latin1. */
 export type Cell = {
   readonly hash: number
@@ -46,14 +64,24 @@ export type Cell = {
   /** 0: it is not complete. */
   endedAt: Ms
   isTimedOut: boolean
+  /** The handler has gone on past its failure. The value of such a step is its error. */
+  isCaught: boolean
+  /** An attempt has failed since that error was caught. */
+  isOutlasted: boolean
+  order: Order | null
+  /** How long its wait stands for a branch that has come too late before; 0: none has. */
+  lingerMs: Ms
+  /** That branch has not had its run yet. */
+  hasLateBranch: boolean
   children: Children | null
   readonly record: TableRecord
 }
 
 export type CellState = 'waiting' | 'done' | 'timeout' | 'failed'
 
-export function stateOf({ endedAt, isTimedOut, children }: Cell): CellState {
+export function stateOf({ endedAt, isTimedOut, isCaught, children }: Cell): CellState {
   if (endedAt === 0) return 'waiting'
+  if (isCaught) return 'failed'
   if (children === null) return isTimedOut ? 'timeout' : 'done'
   return isTimedOut || children.marks.includes(MARK.failed) ? 'failed' : 'done'
 }
@@ -61,13 +89,18 @@ export function stateOf({ endedAt, isTimedOut, children }: Cell): CellState {
 const writer = new Writer()
 
 export function encodeCell(cell: Cell): string {
-  const { children } = cell
+  const { children, order } = cell
   writer.clear()
   writer.u8(CELL_KINDS.indexOf(cell.kind))
   writer.u8(
     (cell.isTimedOut ? FLAG.timedOut : 0) |
       (children?.isSealed ? FLAG.sealed : 0) |
-      (children?.isReopened ? FLAG.reopened : 0),
+      (children?.isReopened ? FLAG.reopened : 0) |
+      (cell.isCaught ? FLAG.caught : 0) |
+      (cell.isOutlasted ? FLAG.outlasted : 0) |
+      (cell.lingerMs > 0 ? FLAG.lingers : 0) |
+      (cell.hasLateBranch ? FLAG.late : 0) |
+      (order === null ? 0 : FLAG.ordered),
   )
   writer.latin1(cell.name)
   writer.varint(cell.previous)
@@ -75,6 +108,11 @@ export function encodeCell(cell: Cell): string {
   writer.varint(cell.dueAt)
   writer.varint(cell.endedAt)
   if (children !== null) writeChildren(children)
+  if (order !== null) {
+    writer.varint(order.rank)
+    writer.latin1(order.after)
+  }
+  if (cell.lingerMs > 0) writer.varint(cell.lingerMs)
   return writer.text()
 }
 
@@ -106,6 +144,11 @@ export function decodeCell(hash: number, record: TableRecord): Cell | null {
     endedAt: reader.count(),
     isTimedOut: (flags & FLAG.timedOut) !== 0,
     children: kind === 'children' ? readChildren(reader, flags) : null,
+    isCaught: (flags & FLAG.caught) !== 0,
+    isOutlasted: (flags & FLAG.outlasted) !== 0,
+    order: flags & FLAG.ordered ? { rank: reader.count(), after: reader.latin1() } : null,
+    lingerMs: flags & FLAG.lingers ? reader.count() : 0,
+    hasLateBranch: (flags & FLAG.late) !== 0,
     record,
   }
   return reader.flaw === null ? cell : null

@@ -22,7 +22,8 @@ const FORGOTTEN: ChildOutcome = { state: 'lost', text: 'its outcome was lost' }
 /** Whether a handler gets this very cell in all later attempts of this round. */
 export function isFinal({ row }: Journal, cell: Cell): boolean {
   const state = stateOf(cell)
-  return state !== 'waiting' && (state !== 'failed' || cell.children?.round === row.round)
+  if (state !== 'failed') return state !== 'waiting'
+  return cell.isCaught || cell.children?.round === row.round
 }
 
 /** Whether a timeout has yet to remove the children. They cannot run again before, or it would remove those runs. */
@@ -75,6 +76,7 @@ function reopen(journal: Journal, cell: Cell, dueAt: Ms): void {
   children.isReopened = true
   cell.endedAt = 0
   cell.isTimedOut = false
+  cell.order = null
   cell.dueAt = dueAt
 }
 

@@ -3,6 +3,10 @@
 export const CELL_KINDS = ['step', 'sleep', 'signal', 'children'] as const
 export type CellKind = (typeof CELL_KINDS)[number]
 
+/** How the call for a cell may have ended (endings.ts). */
+export const ENDINGS = ['result', 'caught', 'ordered', 'rethrown', 'outlasted', 'late'] as const
+export type Ending = (typeof ENDINGS)[number]
+
 /** How a child has ended. */
 export const CHILD_STATES = ['done', 'dead', 'removed', 'lost', 'timeout'] as const
 export type ChildState = (typeof CHILD_STATES)[number]

@@ -130,14 +130,15 @@ function give(step: DeliveryStep, old: Journals, row: JournalRow, to: Place): vo
 
 /** A cell that `target` has stays, unless it waits for what `cell` has. */
 function copyCell({ at }: DeliveryStep, source: Journal, cell: Cell, target: Journal): void {
-  const { name, kind, dueAt, endedAt, isTimedOut, children } = cell
+  const { name, kind, dueAt, endedAt, isTimedOut, isCaught, isOutlasted, order, children } = cell
   const own = target.find(name, true)
   const fills = own?.kind === kind && own.endedAt === 0 && endedAt > 0 && children === null
   if (own !== null && !fills) return
   const copy = own ?? target.add(name, kind, cell.startedAt)
   // Two journals may together exceed the limit. All their cells stay, but the row has no room for such a count.
   target.row.cellCount = Math.min(target.row.cellCount, CELLS_MAX + 1)
-  Object.assign(copy, { dueAt, endedAt, isTimedOut, children })
+  Object.assign(copy, { dueAt, endedAt, isTimedOut, isCaught, isOutlasted, order, children })
+  target.row.hasErrors ||= isCaught
   copy.record.result = cell.record.result
   for (const [index, mark] of [...(children?.marks ?? '')].entries()) {
     const outcome = mark === MARK.open ? null : source.outcomeOf(cell, index, true)

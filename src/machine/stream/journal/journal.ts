@@ -194,6 +194,11 @@ export class Journal {
       dueAt: 0,
       endedAt: 0,
       isTimedOut: false,
+      isCaught: false,
+      isOutlasted: false,
+      order: null,
+      lingerMs: 0,
+      hasLateBranch: false,
       children: null,
       record,
     }

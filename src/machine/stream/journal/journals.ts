@@ -35,6 +35,8 @@ const NAME_WORDS = TIMED_WORDS + ID_WORDS
 const TEN_BITS = 0x3ff
 const AWAITS_MANY = 2 ** 30
 const IS_MOVED = 2 ** 31
+/** RECORDS has this flag above its number. */
+const HAS_ERRORS = 2 ** 31
 const WORD_MAX = 0xffff_ffff
 /** A name that is no entry of the queue has a sequence from here on. */
 const MADE_UP_SEQ = 2 ** 40
@@ -56,6 +58,8 @@ export type JournalRow = {
   /** The deliveries up to the last time that the job parked, which count as no attempts. */
   forgiven: number
   recordCount: number
+  /** A cell has or had a caught error, which a worker of release 0.6 would not understand. */
+  hasErrors: boolean
   cellCount: number
   /** Its sets of children that have not all ended. */
   openCount: number
@@ -122,7 +126,8 @@ export class Journals {
       awaited: rows.word(AWAITED),
       awaitsMany: (bits & AWAITS_MANY) !== 0,
       forgiven: rows.word(FORGIVEN),
-      recordCount: rows.word(RECORDS),
+      recordCount: rows.word(RECORDS) % HAS_ERRORS,
+      hasErrors: rows.word(RECORDS) >= HAS_ERRORS,
       cellCount: bits & TEN_BITS,
       openCount: (bits >>> 10) & TEN_BITS,
       round: (bits >>> 20) & TEN_BITS,
@@ -189,7 +194,15 @@ export class Journals {
     for (let seq = MADE_UP_SEQ + nonce; name === null || this.#rows.seek(name); seq += 1)
       name = { ms: now, seq }
     const counts = { forgiven: 0, recordCount: 0, cellCount: 0, openCount: 0, round: 0 }
-    const row = { name, nonce, newest: 0, awaited: 0, awaitsMany: false, ...counts }
+    const row = {
+      name,
+      nonce,
+      newest: 0,
+      awaited: 0,
+      awaitsMany: false,
+      hasErrors: false,
+      ...counts,
+    }
     this.add(row, place)
     return row
   }
@@ -215,7 +228,8 @@ export class Journals {
     rows.setWord(NEWEST, row.newest)
     rows.setWord(AWAITED, row.awaited)
     rows.setWord(FORGIVEN, Math.min(row.forgiven, WORD_MAX))
-    rows.setWord(RECORDS, Math.min(row.recordCount, WORD_MAX))
+    const errors = row.hasErrors ? HAS_ERRORS : 0
+    rows.setWord(RECORDS, errors + Math.min(row.recordCount, HAS_ERRORS - 1))
     rows.setWord(BITS, flags + (counts | ((row.round & TEN_BITS) << 20)))
   }
 

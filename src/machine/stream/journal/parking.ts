@@ -9,6 +9,7 @@ import { WORKERS } from '../jobs/format.ts'
 import type { StreamId } from '../stream-id.ts'
 import type { Cell } from './cell.ts'
 import { awaitsRecall, isFinal } from './children.ts'
+import { isForgotten } from './endings.ts'
 import { MARK } from './format.ts'
 import { isBeingRestored, Journal } from './journal.ts'
 import { inQueue } from './journals.ts'
@@ -26,8 +27,9 @@ const PARKED_MS_MAX: Ms = 30 * 86_400_000
 /** When the handler must run again for `cell`, unless somebody fills it earlier. @param cell null: it was not made */
 function wakesAt(step: DeliveryStep, journal: Journal, cell: Cell | null): Ms {
   const { now } = step.at
-  if (cell === null || awaitsRecall(step, cell)) return now + POSTPONE_MS
+  if (cell === null || isForgotten(cell) || awaitsRecall(step, cell)) return now + POSTPONE_MS
   const { children, dueAt, startedAt, endedAt } = cell
+  if (cell.hasLateBranch) return now
   if (isFinal(journal, cell)) return now
   const deadline = dueAt === 0 ? now + PARKED_MS_MAX : Math.min(dueAt, now + PARKED_MS_MAX)
   if (children === null) return deadline

@@ -96,6 +96,14 @@ export class UnsentLetters {
     return routes
   }
 
+  /** Whether a report that was written before `time` has not arrived yet. */
+  hasReportFrom(time: Ms, now: Ms): boolean {
+    const isOld = ({ seq }: StreamId): boolean => seq < time * SERIALS_PER_MS
+    return this.dueRoutes(now).some(
+      route => !isRecall(route) && this.due(route, now, 1).some(isOld),
+    )
+  }
+
   memoryBytes(): number {
     return rowsBytes(this.size, ID_WORDS)
   }

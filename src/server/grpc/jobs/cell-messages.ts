@@ -7,29 +7,23 @@ import { errorMessageOf } from '../failure.ts'
 import { msOf, newJobOf } from './messages.ts'
 
 /** @returns null: it does not say what it asks for */
-export function cellRequestOf({ token, call, name, kind }: wire.CellRequest): CellRequest | null {
+export function cellRequestOf(request: wire.CellRequest): CellRequest | null {
+  const { token, call, name, caught, within, previous, kind } = request
+  const common = { token, call, name, caught, within, previous }
   switch (kind?.$case) {
     case 'step':
-      return { token, call, name, kind: 'step' }
+      return { ...common, kind: request.failed ? 'failed' : 'step' }
     case 'result':
-      return { token, call, name, kind: 'result', value: kind.value }
+      return { ...common, kind: 'result', value: kind.value }
     case 'sleep':
-      return { token, call, name, kind: 'sleep', ms: msOf(kind.value) ?? 0 }
+      return { ...common, kind: 'sleep', ms: msOf(kind.value) ?? 0 }
     case 'signal':
-      return { token, call, name, kind: 'signal', timeoutMs: msOf(kind.value.timeout) }
+      return { ...common, kind: 'signal', timeoutMs: msOf(kind.value.timeout) }
     case 'children': {
-      const { queue, partitions, timeout } = kind.value
+      const { queue, partitions, timeout, remember } = kind.value
       const jobs = kind.value.jobs.slice(0, CHILDREN_MAX + 1).map(newJobOf)
-      return {
-        token,
-        call,
-        name,
-        kind: 'children',
-        queue,
-        jobs,
-        partitions,
-        timeoutMs: msOf(timeout),
-      }
+      const times = { timeoutMs: msOf(timeout), rememberMs: msOf(remember) }
+      return { ...common, kind: 'children', queue, jobs, partitions, ...times }
     }
     default:
       return null
@@ -38,11 +32,12 @@ export function cellRequestOf({ token, call, name, kind }: wire.CellRequest): Ce
 
 export function cellMessageOf({ token, call, answer: given }: CellAnswer): wire.CellAnswer {
   const permanent = given.kind === 'error' && given.isPermanent
-  return { token, call, permanent, endsAttempt: false, answer: answerOf(given) }
+  const endsAttempt = given.kind === 'error' && given.endsAttempt
+  return { token, call, permanent, endsAttempt, answer: answerOf(given) }
 }
 
 function answerOf(given: Answer): wire.CellAnswer['answer'] {
-  if (given.kind === 'value') return { $case: 'value', value: given.value }
+  if ('value' in given) return { $case: given.kind, value: given.value }
   if (given.kind === 'error') return { $case: 'error', value: errorMessageOf(given.error) }
   if (given.kind !== 'children') return { $case: given.kind, value: true }
   const { first, outcomes, more, failure } = given

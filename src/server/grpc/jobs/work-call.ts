@@ -81,10 +81,11 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
     }
     const outcomes = []
     let stacks = this.#stacksAllowed()
-    for (const { token, outcome, failure } of frame.outcomes) {
+    for (const { token, outcome, failure, rethrown } of frame.outcomes) {
       if (outcome === undefined) return fail('ERR an outcome must say how the job has ended')
       if (failure !== undefined) stacks -= 1
-      outcomes.push({ token, outcome: outcomeOf(outcome, stacks < 0 ? undefined : failure) })
+      const given = outcomeOf(outcome, stacks < 0 ? undefined : failure)
+      outcomes.push({ token, outcome: rethrown.length === 0 ? given : { ...given, rethrown } })
     }
     const started = frame.started.map(({ token, elapsed }) => ({
       token,
@@ -92,7 +93,12 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
     }))
     const cells = frame.cells.map(cellRequestOf).filter(request => request !== null)
     if (cells.length < frame.cells.length) return fail('ERR a request for a cell must have a kind')
-    this.#work?.receive({ ...frame, started, outcomes, cells })
+    const late = frame.late.map(({ token, cell, after }) => ({
+      token,
+      cell,
+      afterMs: msOf(after) ?? 0,
+    }))
+    this.#work?.receive({ ...frame, started, outcomes, cells, late })
     return null
   }
 
@@ -173,7 +179,10 @@ function outcomeOf(
   failure: JobOutcome['failure'],
 ): Outcome {
   if (given.$case === 'done') return { kind: 'done', result: given.value }
-  if (given.$case === 'parked') return { kind: 'parked', cells: given.value.cells }
+  if (given.$case === 'parked') {
+    const { cells, caught, runsAgain } = given.value
+    return runsAgain ? { kind: 'released', delayMs: 0, caught } : { kind: 'parked', cells, caught }
+  }
   if (given.$case === 'released') return { kind: 'released', delayMs: msOf(given.value) ?? 0 }
   if (given.$case === 'doneWithoutResult') return { kind: given.$case, reason: given.value }
   return { kind: given.$case, reason: given.value, failure: failure && encodeFailure(failure) }

@@ -5,7 +5,11 @@
 //
 // The state `empty` says that there is no cell. For children the job's `order` then takes the place of the value, and
 // the number of the job's cells follows. The state `stored` stands alone: the step has the result that was sent.
+//
+// From STEP_ERRORS_LEVEL on, CELL and OPEN add one item for a cell that is complete or lingers. It has when the cell was
+// complete, the number of the job's cells, `isOutlasted`, `lingerMs`, and any order. A step that has `failed` has its error.
 
+import { type Level, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
 import { entryIn, partitionOfKey } from '../../../../base/partitions.ts'
 import { array, integer, type Reply, text } from '../../../replies/reply.ts'
 import { nameReply } from '../../commands/group-lookup.ts'
@@ -52,6 +56,22 @@ export function cellReply(
     integer(digest),
     ...[marks, phase, tenant, link].map(each => nameReply(each)),
   ])
+}
+
+/** Adds the last item to the `reply` for `cell`. */
+export function withOrder(reply: Reply, { row }: Journal, cell: Cell, level: Level): Reply {
+  const { endedAt, dueAt, isOutlasted, lingerMs, order } = cell
+  if (level < STEP_ERRORS_LEVEL || endedAt + lingerMs === 0 || reply.kind !== 'array') return reply
+  // A deadline completes its cell only when a handler asks, which may be much later.
+  const numbers = [
+    Math.min(endedAt, dueAt || endedAt),
+    row.cellCount,
+    Number(isOutlasted),
+    lingerMs,
+  ]
+  const items: Reply[] = numbers.map(each => integer(each))
+  if (order !== null) items.push(integer(order.rank), nameReply(order.after))
+  return array([...reply.items, array(items)])
 }
 
 /** The size of the texts in a reply for one cell, which may also be a refusal. */

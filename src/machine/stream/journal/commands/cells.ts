@@ -5,9 +5,11 @@
 //   XJOB PARK key worker (entry delivery count name ...) ...
 //
 // The argument is a step's result, the ms until the deadline of a sleep or a signal, or for children
-// `ms count digest token queue`. An empty time is no deadline. Each job has its own reply or error.
+// `ms count digest token queue`. An empty time is no deadline. Each job has its own reply or error. OPEN also
+// records how calls have ended (endings.ts).
 
 import type { Argv } from '../../../../base/argv.ts'
+import { JOURNAL_LEVEL, type Level, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Ms } from '../../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
@@ -15,6 +17,7 @@ import { command } from '../../../commands/command-info.ts'
 import { parseInteger } from '../../../integers.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
 import { array, type ErrorReply, integer, type Reply, ZERO } from '../../../replies/reply.ts'
+import { notUpgraded } from '../../commands/delivery-options.ts'
 import { findValue, wordAt } from '../../delivery/notes.ts'
 import { trimAndReschedule } from '../../delivery/reschedule.ts'
 import { settle } from '../../delivery/settle.ts'
@@ -30,12 +33,29 @@ import { tenantOf } from '../../tenants/names.ts'
 import type { Cell, Children } from '../cell.ts'
 import { cellTableOf, RECORD_BYTES, storedCellsOf, takesRoom } from '../cell-table.ts'
 import { awaitsRecall, isFinal, review, settle as settleChildren } from '../children.ts'
+import {
+  amend,
+  endStep,
+  endsStep,
+  type GivenEnding,
+  isForgotten,
+  lingerLonger,
+  parseEnding,
+} from '../endings.ts'
 import { isReplayed, otherKind, valueFault } from '../errors.ts'
-import { BATCH_MAX, CELL_KINDS, type CellKind, CHILDREN_MAX, MARK } from '../format.ts'
+import {
+  BATCH_MAX,
+  CELL_KINDS,
+  type CellKind,
+  CHILDREN_MAX,
+  ENDINGS,
+  type Ending,
+  MARK,
+} from '../format.ts'
 import { isBeingRestored, Journal, journalsOf } from '../journal.ts'
 import { inQueue, JOURNAL_BYTES } from '../journals.ts'
-import { park } from '../parking.ts'
-import { bytesOfCell, cellReply, emptyReply, STORED, stateReply } from './cell-reply.ts'
+import { park, wake } from '../parking.ts'
+import { bytesOfCell, cellReply, emptyReply, STORED, stateReply, withOrder } from './cell-reply.ts'
 import {
   badJobs,
   ENDS_JOBS,
@@ -66,6 +86,7 @@ type Opened = Asked & {
   /** Null: there is no deadline. */
   readonly ms: Ms | null
   readonly children: NewChildren | null
+  readonly ending?: GivenEnding
 }
 type Parked = LeasedJob & { readonly names: readonly string[] }
 type Batch<T> = OfWorker & { readonly jobs: readonly T[] }
@@ -78,7 +99,39 @@ function parseAsked(argv: Argv, i: number): Asked | ErrorReply {
   return kind === undefined ? badJobs : { entryId: job.entryId, delivery: job.delivery, name, kind }
 }
 
+function endingAt(argv: Argv, i: number): Ending | undefined {
+  return ENDINGS.find(each => argv.is(i + 3, each.toUpperCase()))
+}
+
+function levelOfOpen(argv: Argv): Level {
+  for (let i = FIRST_JOB_WORD; i + 3 < argv.count; i += 5)
+    if (endingAt(argv, i) !== undefined) return STEP_ERRORS_LEVEL
+  return JOURNAL_LEVEL
+}
+
+function parseEnded(argv: Argv, i: number, word: Ending): Opened | ErrorReply {
+  const [job, name] = [parseLeased(argv, i), parseCellName(argv, i + 2)]
+  const ending = parseEnding(word, argv.latin1(i + 4))
+  if (isError(job)) return job
+  if (isError(name)) return name
+  if (ending === null) return badJobs
+  const { value } = ending
+  return (
+    valueFault(value.length) ?? {
+      ...job,
+      name,
+      kind: 'step',
+      value,
+      ms: null,
+      children: null,
+      ending,
+    }
+  )
+}
+
 function parseOpened(argv: Argv, i: number): Opened | ErrorReply {
+  const ending = endingAt(argv, i)
+  if (ending !== undefined) return parseEnded(argv, i, ending)
   const asked = parseAsked(argv, i)
   if (isError(asked)) return asked
   const { entryId, delivery, name, kind } = asked
@@ -179,7 +232,9 @@ function readCells(state: Keyspace, all: Batch<Asked>, at: ApplyContext): Reply 
     const cell = journal?.find(job.name) ?? null
     if (journal === null || cell === null) return absence(state, key, worked.stream, job, journal)
     if (cell.kind !== job.kind) return otherKind(cell.kind, job.kind)
-    return isFinal(journal, cell) ? cellReply(journal, cell) : stateReply('waiting')
+    if (isForgotten(cell)) return emptyReply('', journal.row.cellCount)
+    if (!isFinal(journal, cell)) return stateReply('waiting')
+    return withOrder(cellReply(journal, cell), journal, cell, at.clusterLevel ?? at.level)
   })
   at.room.item(bytes)
   return replies
@@ -220,26 +275,38 @@ function openCell(step: DeliveryStep, job: Opened, known: Journal | null): Reply
   const found = known?.find(job.name) ?? null
   const dueAt = job.ms === null ? 0 : at.now + job.ms
   const entry = job.children && stream.get(job.entryId)
-  if (known !== null && found !== null) {
-    if (found.kind !== job.kind) return otherKind(found.kind, job.kind)
-    if (isFinal(known, found)) return cellReply(known, found)
+  const { ending } = job
+  if (ending !== undefined && at.level < STEP_ERRORS_LEVEL) return notUpgraded
+  if (ending !== undefined && !endsStep(ending)) {
+    if (known !== null && found !== null && amend(known, found, ending)) known.put(found, at)
+    return STORED
+  }
+  if (found !== null && found.kind !== job.kind) return otherKind(found.kind, job.kind)
+  const runsAgain = found !== null && isForgotten(found) && at.level >= STEP_ERRORS_LEVEL
+  if (known !== null && found !== null && !runsAgain) {
+    if (isFinal(known, found)) return withOrder(cellReply(known, found), known, found, at.level)
     const isHeld = awaitsRecall(step, found)
-    if (found.children ? review(step, known, found, dueAt) : fallDue(found, job, at.now))
-      known.put(found, at)
+    const isChanged = found.children
+      ? review(step, known, found, dueAt)
+      : fallDue(found, job, at.now)
+    const hadLateBranch = found.hasLateBranch
+    found.hasLateBranch = false
+    if (isChanged || hadLateBranch) known.put(found, at)
     // Children that a restore has yet to bring would count as lost, or be added twice.
     const mustWait = found.endedAt === 0 && isBeingRestored(state, key)
-    return cellReply(known, found, entry, isHeld || mustWait)
+    return withOrder(cellReply(known, found, entry, isHeld || mustWait), known, found, at.level)
   }
-  const refusal = Journal.refusalOf(state, key, known)
+  const refusal = runsAgain ? null : Journal.refusalOf(state, key, known)
   if (refusal !== null) return refusal
   const bytes = JOURNAL_BYTES + RECORD_BYTES + job.value.length + (job.children?.count ?? 0)
   if (!takesRoom(state, known?.table ?? cellTableOf(state, key), bytes))
     return state.shared.growth.refuse()
   const journal = known ?? Journal.begin(step, inQueue(job.entryId))
-  const cell = journal.add(job.name, job.kind, at.now)
+  const cell = found ?? journal.add(job.name, job.kind, at.now)
   cell.record.result = job.value
   cell.dueAt = dueAt
-  if (job.kind === 'step') cell.endedAt = at.now
+  if (ending !== undefined) endStep(journal, cell, ending, at.now)
+  else if (job.kind === 'step') cell.endedAt = at.now
   else if (job.children === null) fallDue(cell, job, at.now)
   else beginChildren(journal, cell, job.children, entry ? tenantOf(entry) : '')
   journal.put(cell, at)
@@ -264,10 +331,26 @@ function beginChildren(journal: Journal, cell: Cell, given: NewChildren, tenant:
   settleChildren(journal, cell, cell.startedAt)
 }
 
+function noteLateBranch(
+  step: DeliveryStep,
+  name: string,
+  lateMs: Ms,
+  journal: Journal | null,
+): Reply {
+  if (step.at.level < STEP_ERRORS_LEVEL) return notUpgraded
+  const cell = journal?.find(name)
+  if (!journal || !cell || !lingerLonger(cell, lateMs)) return STORED
+  journal.put(cell, step.at)
+  wake(step, journal, cell)
+  return STORED
+}
+
 function openCells(step: DeliveryStep, batch: Batch<Opened>): Reply {
   const worked = workedBy(step.state, batch)
   const journalOf = journalFinder(step.state, step.key)
   const [replies] = firstReplies(batch.jobs, job => {
+    if (job.ending?.word === 'late')
+      return noteLateBranch(step, job.name, job.ending.order.rank, journalOf(job))
     const lease = worked?.isLeased(job) ?? ZERO
     return lease === true ? openCell(step, job, journalOf(job)) : lease
   })
@@ -321,7 +404,7 @@ export const cellCommands: readonly CommandSpec[] = [
   }),
   command<Batch<Opened>>('xjob|open', {
     parse: batchOf(5, parseOpened),
-    level,
+    level: levelOfOpen,
     standsFor: needsRightsOf(READS_JOBS, ENDS_JOBS),
     forecast: (state, _argv, _at, batch) =>
       foreseeCells(

@@ -1,21 +1,32 @@
 // The command on the children of one call, in their own queue or partition:
 //
-//   XJOB CHILDREN key LOOK   token tenant marks first
-//   XJOB CHILDREN key RETRY  token tenant marks first
+//   XJOB CHILDREN key LOOK   token tenant marks first [ms]
+//   XJOB CHILDREN key RETRY  token tenant marks first [ms]
 //   XJOB CHILDREN key REMOVE token tenant marks first parent journal round
 //
 // It goes through the children with an open mark from index `first` on. The reply has the index at which the next call
 // goes on, and then an index, a state and a text for each child that is here. RETRY first retries those that are dead,
 // and frees the ids of those that have to be added again. REMOVE leaves a job alone unless that parent has added it, in
 // that round or an earlier one.
+//
+// `ms` is how long the queue remembers a child that is done. While an older report is unsent, a child that is not here
+// may be done, so the command is refused.
 
 import type { Argv } from '../../../../base/argv.ts'
-import { JOURNAL_LEVEL } from '../../../../base/level.ts'
+import { JOURNAL_LEVEL, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
+import { limits } from '../../../../base/limits.ts'
 import { partitionOfKey } from '../../../../base/partitions.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
 import { command } from '../../../commands/command-info.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
-import { array, type ErrorReply, integer, type Reply, syntaxError } from '../../../replies/reply.ts'
+import {
+  array,
+  type ErrorReply,
+  fail,
+  integer,
+  type Reply,
+  syntaxError,
+} from '../../../replies/reply.ts'
 import { notUpgraded, parseBetween } from '../../commands/delivery-options.ts'
 import { nameReply } from '../../commands/group-lookup.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
@@ -32,7 +43,7 @@ import { parseTenant } from '../../tenants/commands.ts'
 import { scopedId } from '../../tenants/names.ts'
 import { CHILDREN_MAX, type ChildOutcome, childIdOf, MARK, TOKEN_BYTES_MAX } from '../format.ts'
 import { linkOf, type ParentLink } from '../parent-link.ts'
-import { ADDS_JOBS, GETS_JOBS, level, needsRightsOf, REMOVES_JOBS } from './leased.ts'
+import { ADDS_JOBS, GETS_JOBS, needsRightsOf, REMOVES_JOBS } from './leased.ts'
 
 /** These bounds decide the state, so they change only with a level. */
 const PAGE_CHILDREN = 256
@@ -44,9 +55,12 @@ const ACTIONS = ['LOOK', 'RETRY', 'REMOVE'] as const
 const WORDS = 8
 const UNFINISHED = { state: 'unfinished', text: '' } as const
 
+const reportsAreLate = fail('TRYAGAIN the outcomes of children are on their way to their parents')
+
 type Args = Readonly<Record<'key' | 'token' | 'tenant' | 'marks', string>> & {
   readonly action: (typeof ACTIONS)[number]
   readonly first: number
+  readonly rememberMs: number | null
   readonly parent: Pick<ParentLink, 'key' | 'journal' | 'round'> | null
 }
 type Child = { readonly index: number; readonly id: string }
@@ -55,7 +69,11 @@ type Standing = ChildOutcome | typeof UNFINISHED
 function parse(argv: Argv): Args | ErrorReply {
   const action = ACTIONS.find(each => argv.is(3, each))
   const fits = argv.length(4) <= TOKEN_BYTES_MAX && argv.length(6) <= CHILDREN_MAX
-  if (!action || !fits || argv.count !== WORDS + (action === 'REMOVE' ? 3 : 0)) return syntaxError
+  const hasTime = argv.count === WORDS + 1
+  const count = WORDS + (action === 'REMOVE' ? 3 : Number(hasTime))
+  if (!action || !fits || argv.count !== count) return syntaxError
+  const rememberMs = hasTime ? parseBetween(argv, WORDS, 'the time', 1, limits.durationMsMax) : null
+  if (isError(rememberMs)) return rememberMs
   const [tenant, first] = [
     parseTenant(argv, 5),
     parseBetween(argv, 7, 'the index', 0, CHILDREN_MAX),
@@ -67,7 +85,7 @@ function parse(argv: Argv): Args | ErrorReply {
   const parent =
     round === null ? null : { key: argv.latin1(WORDS), journal: argv.latin1(WORDS + 1), round }
   const texts = { key: argv.latin1(2), token: argv.latin1(4), marks: argv.latin1(6) }
-  return { ...texts, action, tenant, first, parent }
+  return { ...texts, action, tenant, first, rememberMs, parent }
 }
 
 /** The next children that the table may have, and the index after them. It reads no record. */
@@ -125,9 +143,14 @@ function remove(queue: JobQueue, id: string, { parent }: Args, at: ApplyContext)
 }
 
 function apply(state: Keyspace, args: Args, at: ApplyContext): Reply {
-  const { key, action, first } = args
-  const queue = at.level < JOURNAL_LEVEL ? notUpgraded : open(state, { key }, at)
+  const { key, action, first, rememberMs } = args
+  const level = rememberMs === null ? JOURNAL_LEVEL : STEP_ERRORS_LEVEL
+  const queue = at.level < level ? notUpgraded : open(state, { key }, at)
   if (isError(queue)) return queue
+  const value = state.inspect(key)
+  const letters = value?.type === 'stream' ? value.queue?.letters : null
+  if (rememberMs !== null && letters?.hasReportFrom(at.now - rememberMs + 1, at.now))
+    return reportsAreLate
   const [children, end] = pageOf(JobTable.of(state, key), args)
   state.shared.strain += (end - first) * INDEX_WORK
   const items: Reply[] = []
@@ -170,7 +193,7 @@ const RIGHTS = {
 
 export const childrenCommand: CommandSpec = command<Args>('xjob|children', {
   parse,
-  level,
+  level: argv => (argv.count === WORDS + 1 ? STEP_ERRORS_LEVEL : JOURNAL_LEVEL),
   standsFor: argv => RIGHTS[ACTIONS.find(each => argv.is(3, each)) ?? 'RETRY'](argv),
   forecast,
   apply,

@@ -1,0 +1,179 @@
+// Handlers whose branches, races and caught errors meet waits and retries, on a real node.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import { ChildrenFailed, connect, UnrecoverableError } from '../../src/client/index.ts'
+import { LocalCluster } from '../chaos/cluster.ts'
+import { until } from '../support/until.ts'
+
+const OPTIONS = { backoffMs: [10, 10], maxDeliveries: 2, onFailure: () => {} }
+
+/** Each gets a queue, `ran` to note an effect and learn how often it has happened, and the list of the effects. */
+const CASES = {
+  async 'a branch that is busy outside of steps still goes on'({ queue, ran, run }) {
+    const ask = async job => {
+      await delay(150)
+      await job.step('ask', () => ran('ask') && queue.signal('a', 'approval', 'yes'))
+    }
+    const result = await run(job => Promise.all([job.waitFor('approval'), ask(job)]))
+    assert.deepEqual(result, ['yes', null])
+  },
+
+  async 'code that catches Parked runs no step, and costs no further run'({
+    queue,
+    ran,
+    run,
+    effects,
+  }) {
+    const result = run(async job => {
+      ran('run')
+      return await job.waitFor('go').catch(() => job.step('fallback', () => ran('fallback')))
+    })
+    await until(async () => (await queue.get('a'))?.waitsFor === 'go', 'the wait')
+    await queue.signal('a', 'go', 7)
+    assert.equal(await result, 7)
+    assert.deepEqual(effects, ['run', 'run'])
+  },
+
+  async 'a sleep wins against a signal that never comes, and against a slow step'({ run }) {
+    const result = await run(async job => {
+      const sleep = (name, ms) => job.sleep(name, ms).then(() => name)
+      const first = await Promise.race([job.waitFor('never'), sleep('timeout', 50)])
+      const { promise, resolve } = Promise.withResolvers()
+      const second = await Promise.race([job.step('slow', () => promise), sleep('limit', 50)])
+      resolve('slow')
+      await job.sleep('nap', 600)
+      return [first, second]
+    })
+    assert.deepEqual(result, ['timeout', 'limit'])
+  },
+
+  async 'a race of branches keeps its winner, also with large results'({ run, ran, effects }) {
+    const large = name => name.padEnd(5_000)
+    await run(async job => {
+      const { promise, resolve } = Promise.withResolvers()
+      const long = async () => {
+        for (const name of ['a', 'b']) await job.step(name, () => large(name))
+        return await job.step('c', () => large('long'))
+      }
+      const short = job.step('short', () => promise)
+      ran((await Promise.race([short, long()])).trim())
+      resolve(large('short'))
+      await short
+      for (const name of ['nap', 'doze']) await job.sleep(name, 20)
+    })
+    assert.deepEqual(new Set(effects), new Set(['long']))
+    assert.ok(effects.length > 1)
+  },
+
+  async 'many failed steps need one more attempt, although only the first error is thrown'({
+    run,
+    ran,
+    effects,
+  }) {
+    await run(async job => {
+      const errors = []
+      for (const name of ['a', 'b', 'c', 'd'])
+        await job.step(name, () => assert.ok(ran(name) > 1)).catch(error => errors.push(error))
+      if (errors.length > 0) throw errors[0]
+    })
+    assert.deepEqual(effects.sort(), [...'aabbccdd'])
+  },
+
+  async 'steps that always fail use up the attempts'({ run }) {
+    const handler = async job => {
+      const errors = []
+      for (const name of ['a', 'b', 'c'])
+        await job.step(name, assert.fail).catch(error => errors.push(error))
+      throw errors[0]
+    }
+    await assert.rejects(run(handler), { why: 'dead' })
+  },
+
+  async 'failed children that were caught stay failed when the parent is retried'({
+    client,
+    queue,
+    run,
+    ran,
+    effects,
+  }) {
+    const parts = client.queue(`${queue.name}-parts`)
+    parts.work(() => {
+      if (ran('part') === 1) throw new UnrecoverableError('broken')
+    }, OPTIONS)
+    const first = run(async job => {
+      await job.children('parts', parts, [1]).catch(error => {
+        if (!(error instanceof ChildrenFailed)) throw error
+        return job.step('refund', () => ran('refund'))
+      })
+      await job.step('mail', () => {
+        if (ran('mail') === 1) throw new UnrecoverableError('no mail')
+      })
+    })
+    await assert.rejects(first, { why: 'dead' })
+    await queue.retry('a')
+    await queue.wait('a')
+    assert.deepEqual(effects, ['part', 'refund', 'mail', 'mail'])
+  },
+
+  async 'failed children that were thrown again run again when the parent is retried'({
+    client,
+    queue,
+    run,
+    ran,
+    effects,
+  }) {
+    const parts = client.queue(`${queue.name}-parts`)
+    parts.work(() => {
+      if (ran('part') === 1) throw new UnrecoverableError('broken')
+    }, OPTIONS)
+    const first = run(job =>
+      job.children('parts', parts, [1]).catch(async error => {
+        await job.step('mark', () => ran('mark'))
+        throw error
+      }),
+    )
+    await assert.rejects(first, { why: 'dead' })
+    await queue.retry('a')
+    await queue.wait('a')
+    assert.deepEqual(effects, ['part', 'mark', 'part'])
+  },
+
+  async 'a step that nobody awaits inside another one fails that one'({ run, ran, effects }) {
+    await run(job =>
+      job.step('outer', () => void job.step('inner', () => assert.ok(ran('inner') > 1))),
+    )
+    assert.deepEqual(effects, ['inner', 'inner'])
+  },
+
+  async 'a step that needs a wait beside it parks within the time limit'({ queue, run }) {
+    const handler = job => {
+      const approval = job.waitFor('go')
+      return job.step('use', async () => (await approval) + 1)
+    }
+    const result = run(handler, { timeoutMs: 4_000 })
+    await until(async () => (await queue.get('a'))?.waitsFor === 'go', 'the wait')
+    await queue.signal('a', 'go', 1)
+    assert.equal(await result, 2)
+  },
+}
+
+test('branches, races and caught errors', { timeout: 120_000, concurrency: true }, t =>
+  LocalCluster.run({ nodes: 1 }, async cluster => {
+    const client = await connect(cluster.grpcAddress(1), { connectMs: 10_000 })
+    const runs = Object.entries(CASES).map(([title, check], n) => {
+      const queue = client.queue(`q${n}`)
+      const effects = []
+      const ran = name => effects.push(name) && effects.filter(each => each === name).length
+      const run = async (handler, options = {}) => {
+        queue.work(handler, OPTIONS)
+        await queue.add(null, { id: 'a', keepResult: true, ...options })
+        return await queue.wait('a', { waitMs: 30_000 })
+      }
+      return t.test(title, () => check({ client, queue, ran, run, effects }))
+    })
+    await Promise.all(runs)
+    await client.close()
+  }),
+)
