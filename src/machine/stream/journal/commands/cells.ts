@@ -9,7 +9,7 @@
 // records how calls have ended (endings.ts).
 
 import type { Argv } from '../../../../base/argv.ts'
-import { JOURNAL_LEVEL, type Level, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
+import { JOB_KEYS_LEVEL, JOURNAL_LEVEL, type Level, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Ms } from '../../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
@@ -262,7 +262,8 @@ function absence(
   journal: Journal | null,
 ): Reply {
   const entry = journal === null || kind === 'children' ? stream.get(entryId) : null
-  const hasId = journal === null && entry !== null && jobIdOf(entry) !== ''
+  const refusesReplays = state.shared.level < JOB_KEYS_LEVEL
+  const hasId = refusesReplays && journal === null && entry !== null && jobIdOf(entry) !== ''
   const record = hasId ? readRecord(state, key, recordIdOf(state, key, entry)) : null
   if (record?.location === 'done' && equalIds(record.entryId, entryId)) return isReplayed
   const order = entry !== null && kind === 'children' ? findValue(entry, JOB_FIELDS.order) : -1
