@@ -9,7 +9,12 @@
 // records how calls have ended (endings.ts).
 
 import type { Argv } from '../../../../base/argv.ts'
-import { JOB_KEYS_LEVEL, JOURNAL_LEVEL, type Level, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
+import {
+  JOB_KEYS_LEVEL,
+  JOURNAL_LEVEL,
+  type Level,
+  STEP_ERRORS_LEVEL,
+} from '../../../../base/level.ts'
 import { limits } from '../../../../base/limits.ts'
 import type { Ms } from '../../../../base/types.ts'
 import { type ApplyContext, type CommandSpec, type Forecasting, isError } from '../../../command.ts'
