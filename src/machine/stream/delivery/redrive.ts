@@ -5,6 +5,7 @@ import { limits } from '../../../base/limits.ts'
 import { isError } from '../../command.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Group } from '../groups/group.ts'
+import { retrying } from '../jobs/origins.ts'
 import { type DeadLetter, isSuperseded } from '../jobs/superseding.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import type { Stream } from '../stream.ts'
@@ -139,7 +140,7 @@ export function redrive(
   for (const { id, own, notes } of letters) {
     state.shared.growth.take(movedBytes(own))
     if (idAt(stream.lastId, at.now) === null) break
-    const entryId = append(step, own)
+    const entryId = append(step, retrying(step, own, notes))
     if (at.level >= TENANTS_LEVEL) noteEntered(stream, tenantOf(own))
     const diedAs = notes === undefined ? null : idOf(notes, '@id')
     moveJob(step, { kind: 'retry', groupName: name, entry: own, from: id, entryId, diedAs })

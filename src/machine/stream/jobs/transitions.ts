@@ -29,6 +29,7 @@ import { idIn } from '../../../base/id-series.ts'
 import {
   FAILURES_LEVEL,
   FENCE_LEVEL,
+  JOB_KEYS_LEVEL,
   JOBS_LEVEL,
   SHARED_QUEUES_LEVEL,
 } from '../../../base/level.ts'
@@ -317,8 +318,9 @@ function finish(step: DeliveryStep, ack: Ack): void {
   noteDuration(step, ack, 1)
   // The record of a job without an `id` has no outcome to tell, and the sweep finds that its job is gone.
   if (ack.entry !== null && jobIdOf(ack.entry) !== '') {
+    const isReplay = wasDone(step, ack.entry, ack.entryId)
     noteDone(step, ack, ack.entry, recordsOf(step))
-    tellParent(step, ack.entry, () => outcomeOfDone(ack.sent ?? NOT_SENT))
+    if (!isReplay) tellParent(step, ack.entry, () => outcomeOfDone(ack.sent ?? NOT_SENT))
   }
   endJournal(step, { location: 'queue', entryId: ack.entryId }, false)
   queueStateOf(step.stream).noteDone(ack.entryId)
@@ -393,7 +395,9 @@ function noteDone(
   startedAt?: Ms,
 ): TableRecord | null {
   const change = (record: JobRecord, id: string): void => {
-    const wanted = findValue(entry, JOB_FIELDS.keepResult) < 0 ? NO_RESULT : (sent ?? NOT_SENT)
+    const discards = findValue(entry, JOB_FIELDS.keepResult) < 0
+    const wanted = discards ? NO_RESULT : (sent ?? NOT_SENT)
+    record.discardsResult = discards && step.at.level >= JOB_KEYS_LEVEL
     const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
     noteEnd(step, group, record, attemptOf(worker, step.at.now, error), startedAt)
     record.location = 'done'
@@ -412,18 +416,33 @@ function noteLatest(step: DeliveryStep, id: string, endedAt: Ms, entryId: Stream
   latestDone.add(id, endedAt, entryId, mayGrow)
 }
 
+/** Whether this run is the replay of a job whose record says that it is done. Only JOB_KEYS_LEVEL notes replays. */
+function wasDone(
+  { state, key, stream }: DeliveryStep,
+  entry: EntryFields,
+  entryId: StreamId,
+): boolean {
+  if (stream.trail?.replays.groups.has(WORKERS) !== true) return false
+  const id = recordIdOf(state, key, entry)
+  const string = id === '' ? null : decodeRecord(key, state.peek(recordKeyOf(key, id) ?? ''))
+  const record = id === '' ? null : (string ?? JobTable.of(state, key)?.find(id, false, true))
+  return names(record ?? null, { location: 'done', entryId })
+}
+
 function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: Death): void {
   if (!hasJobs(step, group)) noteDeathInGroup(step, entry, entryId, letterId)
   if (!hasJobs(step, group) || !group.pending.seek(entryId)) return
   trailFor(step, entry)?.noteDeath(entryId, letterId)
-  const named = update(step, entry, { location: 'queue', entryId }, record => {
+  const isReplay = wasDone(step, entry, entryId)
+  const named = update(step, entry, { location: isReplay ? 'done' : 'queue', entryId }, record => {
     noteEnd(step, group, record, attempt)
+    record.discardsResult = false
     record.location = 'dead'
     record.entryId = letterId
   })
   if (named === null) noteUnnamedMove(step, entry, { location: 'dead', entryId: letterId })
   moveJournal(step, { location: 'queue', entryId }, { location: 'dead', entryId: letterId })
-  tellParent(step, entry, () => ({ state: 'dead', text: attempt.reason }))
+  if (!isReplay) tellParent(step, entry, () => ({ state: 'dead', text: attempt.reason }))
 }
 
 function retry(step: DeliveryStep, event: Retry): void {

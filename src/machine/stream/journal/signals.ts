@@ -1,6 +1,6 @@
 // Gives a job a signal. The job may be anywhere: the cell stays until its handler asks for it.
 
-import { NAMESAKES_LEVEL } from '../../../base/level.ts'
+import { JOB_KEYS_LEVEL, NAMESAKES_LEVEL } from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
@@ -74,8 +74,8 @@ function signalJob(
   at: ApplyContext,
 ): SignalOutcome | ErrorReply {
   const { state, key } = queue
-  // A journal would let the replay of a job that was done run its steps again.
-  if (!job?.fields || job.state === 'done' || isReplayed(queue, job, at)) return noSuchJob
+  if (!job?.fields || job.state === 'done') return noSuchJob
+  if (at.level < JOB_KEYS_LEVEL && isReplayed(queue, job, at)) return noSuchJob
   if (job.notes?.has('@rule')) return isSchedule
   const known = Journal.at(state, key, placeOf(job))
   const found = known?.find(name) ?? null

@@ -13,6 +13,7 @@ import { foreseeAlone } from '../../extents/removals.ts'
 import { StoredRun } from '../../extents/stored-run.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, type StreamId } from '../../stream-id.ts'
+import { foreseeLastJobs } from '../../tenants/arrivals.ts'
 import { anonymousId, scopedIdOf } from '../../tenants/names.ts'
 import { tenantAt } from '../../tenants/tenant-name.ts'
 import { JOB_FIELDS, WORKERS } from '../format.ts'
@@ -193,8 +194,10 @@ export function foreseeArrivingJobs(
   key: string,
   entryIds: (later: Stream) => Iterable<StreamId>,
 ): void {
-  for (const queue of targetKeysOf(key))
+  for (const queue of targetKeysOf(key)) {
     foreseeReturningJobs(state, queue, laterKeyOf(queue), entryIds)
+    foreseeLastJobs(state, queue, entryIds)
+  }
 }
 
 /** Whether word 2 names the group whose entries are jobs. */

@@ -32,6 +32,7 @@ const FLAG = {
   inBacklog: 512,
   wasInBacklog: 1_024,
   namesakes: 2_048,
+  discardsResult: 4_096,
 } as const
 const LOCATION_BITS = 3
 const NAMES = 'idrecord'
@@ -118,6 +119,7 @@ export function newTableRecord(
     result: '',
     error: '',
     namesakes: null,
+    discardsResult: false,
     place: null,
     expirySecond: 0,
   }
@@ -193,6 +195,7 @@ function flagsOf(record: TableRecord): number {
     (record.isUnique ? FLAG.unique : 0) |
     (record.replaces ? FLAG.replaces : 0) |
     (record.first.location === 'later' ? FLAG.wasDelayed : 0) |
+    (record.discardsResult ? FLAG.discardsResult : 0) |
     (record.isRequest ? FLAG.request : 0) |
     (record.isCopy ? FLAG.copy : 0) |
     (record.namesakes === null ? 0 : FLAG.namesakes)
@@ -297,6 +300,7 @@ function decode(
     isGone: (flags & FLAG.gone) !== 0,
     isUnique: (flags & FLAG.unique) !== 0,
     replaces: (flags & FLAG.replaces) !== 0,
+    discardsResult: (flags & FLAG.discardsResult) !== 0,
     isCopy: (flags & FLAG.copy) !== 0,
     writtenAt,
     location: LOCATIONS[flags & LOCATION_BITS] as JobLocation['location'],

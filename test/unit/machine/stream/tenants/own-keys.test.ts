@@ -6,6 +6,7 @@ import { Argv } from '../../../../../src/base/argv.ts'
 import { OWN_KEYS_LEVEL, TENANTS_LEVEL } from '../../../../../src/base/level.ts'
 import { limits } from '../../../../../src/base/limits.ts'
 import { hashOfKey, laneLimits } from '../../../../../src/machine/stream/delivery/lane-hash.ts'
+import { ExtentCache } from '../../../../../src/machine/stream/extents/extent-cache.ts'
 import { windowLimits } from '../../../../../src/machine/stream/tenants/window.ts'
 import { Prng } from '../../../../sim/prng.ts'
 import type { Entry } from '../../../../support/delivery/answers.ts'
@@ -13,7 +14,9 @@ import { Followers } from '../../../../support/delivery/followers.ts'
 import { shown } from '../../../../support/delivery/leader.ts'
 import { TenantQueue, tenantsIn } from '../../../../support/delivery/tenant-queue.ts'
 import { IS_FULL } from '../../../../support/full.ts'
+import { StoredMachine } from '../../../../support/memory-extents.ts'
 import { useSmallWindows } from '../../../../support/small-windows.ts'
+import { snapshotBytes } from '../../run.ts'
 
 const { hashMask } = laneLimits
 afterEach(() => {
@@ -238,6 +241,41 @@ test('a schedule that skips goes on after its job has overtaken a flood', t => {
     q.pass(25_000)
     assert.deepEqual(dataOf(q.drain()), ['tick'])
   }
+})
+
+test('jobs overtake in a backlog on disk, and a replica foresees what it reads for that', t => {
+  t.after(useSmallWindows({ jobs: 3, stalledJobs: 3, crowd: 1_000 }))
+  const [leader, follower] = [
+    new StoredMachine(new ExtentCache({ capacity: () => 2 ** 20, spanBytes: 1, onWanted() {} })),
+    new StoredMachine(),
+  ]
+  const unforeseen = t.mock.method(follower.machine.extents.files, 'readNow')
+  const q = Object.assign(new TenantQueue(), { level: OWN_KEYS_LEVEL, machine: leader.machine })
+  q.onEntry = ({ payload, index, term }) => {
+    leader.load()
+    follower.machine.begin(payload, index, null, term)
+    while (!follower.machine.resume(10)) follower.load()
+  }
+  const close = () =>
+    q.must(`slotcast.close {q}:@tenant:acme ${q.index.toString(16).padStart(16, '0')} 1`)
+  q.run('slotcast.block-entries 2')
+  q.define().add('acme', 'order busy data first')
+  park(q, q.take()[0])
+  for (let i = 0; i < 60; i += 1)
+    q.add('acme', `order ${i % 20 === 19 ? 'free' : 'busy'} data ${i}`)
+  q.must('XADD q TENANTS EVERY tick 10s SKIP * @tenant acme order busy data tick')
+  q.now += 10_000
+  q.ring()
+  for (let i = 0; i < 9; i += 1) q.add('acme', `order ${i === 4 ? 'free' : 'busy'} data late`)
+  close()
+  const backlog = q.machine.keyspace.inspect('{q}:@tenant:acme')
+  assert.ok(backlog.storedBytes > 0)
+  assert.deepEqual(dataOf(settle(q)), ['19', '39', '59', 'late'])
+  const { entriesAdded } = backlog
+  q.pass(25_000)
+  assert.equal(backlog.entriesAdded, entriesAdded, 'the schedule waits for its last job')
+  assert.equal(unforeseen.mock.callCount(), 0)
+  assert.ok(snapshotBytes(follower.machine).equals(snapshotBytes(q.machine)))
 })
 
 test('jobs that overtake keep the order of their keys, although proposals are lost and leaders change', t => {
