@@ -10,7 +10,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { UNBOUNDED } from '../../src/base/grant.ts'
-import { LEVELS } from '../../src/base/level.ts'
+import { LEVELS, OWN_KEYS_LEVEL } from '../../src/base/level.ts'
 import { deliverableOf } from '../../src/machine/stream/commands/job-leases.ts'
 import { goesAlone, runsAlone } from '../../src/machine/stream/delivery/last-attempt.ts'
 import { Stream } from '../../src/machine/stream/stream.ts'
@@ -115,7 +115,9 @@ abstract class Run {
       ]),
       ...(this.followers === null ? Array(4).fill(() => this.#close()) : []),
     ]
+    const upgradeAt = random.fork('upgrade').pick([0, STEPS / 2, STEPS])
     for (let step = 0; step < STEPS; step += 1) {
+      if (step === upgradeAt) q.level = OWN_KEYS_LEVEL
       random.pick(steps)()
       if (random.chance(0.6)) q.ring()
       this.#checkState()
