@@ -18,6 +18,7 @@ import { COUNT_MAX } from './groups/lag.ts'
 import { WORKERS } from './jobs/format.ts'
 import { type QueueState, queueStateOf, WORKER_SETTINGS } from './jobs/queue-state.ts'
 import { takeRetries } from './jobs/replay.ts'
+import { renumbering, takeOrigins } from './jobs/restored-origins.ts'
 import { Trail } from './jobs/trail.ts'
 import { type JoinFacts, type JoinPlan, joinFactsOf, obstacleToWork } from './join-plan.ts'
 import { clipped, type IdRange, isSkipped, type NewIdOf, skipsWithin } from './lineage.ts'
@@ -75,6 +76,7 @@ export class Join {
         compareIds(id, last) <= 0 ? id : (moved.get(formatId(id)) ?? null)
     // A stream that was made anew may have given an old ID above the edge to another job.
     takeRetries(stream, this.#old, idsUpTo(isAnew ? edge : stream.lastId))
+    takeOrigins(this.#step, this.#old, edge, isAnew)
     this.#joinGroups()
     this.#noteReusedIds()
     sweepAgain(stream)
@@ -93,8 +95,10 @@ export class Join {
     if (isAnew && front.length < old.length)
       old.after(edge, entry => {
         const after = live.lastId
-        const last = append(this.#step, { bytes: entry.bytes, bounds: entry.bounds() })
-        this.#renumbered.push({ after, last, oldId: { ms: entry.ms, seq: entry.seq } })
+        const oldId = { ms: entry.ms, seq: entry.seq }
+        const fields = { bytes: entry.bytes, bounds: entry.bounds() }
+        const last = append(this.#step, renumbering(this.#step, old, oldId, fields))
+        this.#renumbered.push({ after, last, oldId })
         return true
       })
     live.prepend(front.runs.frozen())

@@ -151,7 +151,7 @@ export class StreamBuilder implements Builder<Stream> {
   }
 
   #readLineage(reader: Reader): string | null {
-    const lineage = readLineage(reader)
+    const lineage = readLineage(reader, this.level)
     if (typeof lineage === 'string') return lineage
     this.#lineage = lineage
     return null

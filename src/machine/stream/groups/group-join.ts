@@ -60,7 +60,7 @@ export function takeOverPendingHere(
   group: Group,
   old: Group,
   id: StreamId,
-  level: Level = 16,
+  level: Level,
 ): void {
   if (enterLane(stream, group, id, level) !== 'held') copyPendingHere(group, old, id)
 }

@@ -10,6 +10,7 @@ import { append } from '../delivery/target.ts'
 import { foreseeAlone } from '../extents/removals.ts'
 import { jobIdOf } from '../jobs/format.ts'
 import { locationOf, locationText } from '../jobs/location-text.ts'
+import { arriving, noteEarlyArrival } from '../jobs/origins.ts'
 import { inspectStreamAt } from '../jobs/queue-keys.ts'
 import { JobTable } from '../jobs/table/job-table.ts'
 import { moveJob } from '../jobs/transitions.ts'
@@ -33,14 +34,16 @@ type Arrived = { readonly entryId: StreamId; readonly name: string }
 /** @param target a step that `targetOf` has just returned @returns where it is now. After an error nothing has moved */
 export function admit(
   target: DeliveryStep,
-  own: EntryFields,
+  fields: EntryFields,
   { from, recurs, expires }: Delay,
 ): Arrived | ErrorReply {
   const { state, key, stream, at } = target
+  const own = recurs ? fields : arriving(target, from, fields)
   const tenant = at.level < TENANTS_LEVEL ? '' : tenantOf(own)
   const location = expires ? 'queue' : locationFor(state, key, tenant)
   if (location === 'queue') {
     const entryId = append(target, own)
+    if (!recurs) noteEarlyArrival(target, from, entryId, own)
     moveJob(target, { kind: 'arrival', entry: own, from, entryId, recurs })
     noteEntered(stream, tenant)
     return { entryId, name: locationText({ location, entryId }) }

@@ -111,6 +111,11 @@ export function jobsIn(old: Stream, { after, last }: IdRange): Stream {
   const jobs = Stream.of({ lastId, maxDeletedId: MIN_ID, entriesAdded: 0 }, runs, [], null)
   jobs.trim(0, nextId(after), false, 0)
   jobs.entriesAdded = jobs.length
-  jobs.lineage = { ...NO_LINEAGE, origin: jobs.firstId(), isTimed: true }
+  jobs.lineage = {
+    ...NO_LINEAGE,
+    origin: jobs.firstId(),
+    isTimed: true,
+    births: old.lineage.births,
+  }
   return jobs
 }

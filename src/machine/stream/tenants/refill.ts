@@ -22,6 +22,7 @@ import { foreseeDeletion } from '../extents/forecasts.ts'
 import { foreseeTrim } from '../extents/look-ahead.ts'
 import { Removals } from '../extents/removals.ts'
 import { parseId } from '../id-text.ts'
+import { leaving } from '../jobs/origins.ts'
 import { foreseeMovingJobs } from '../jobs/table/forecasts.ts'
 import { moveJob } from '../jobs/transitions.ts'
 import { Stream } from '../stream.ts'
@@ -36,7 +37,13 @@ import {
 } from '../stream-id.ts'
 import { awaitsLoad, noteEntered } from './backlogs.ts'
 import { tenantsOf } from './configuring.ts'
-import { BACKLOG_FIELDS, type BacklogName, backlogNameOf, scopedIdOf } from './names.ts'
+import {
+  BACKLOG_FIELDS,
+  type BacklogName,
+  backlogKeyOf,
+  backlogNameOf,
+  scopedIdOf,
+} from './names.ts'
 import { overtakersIn } from './overtaking.ts'
 import { roomIn, windowLimits } from './window.ts'
 
@@ -160,15 +167,16 @@ function foreseeOvertaking(state: Keyspace, argv: Argv, { now }: Forecasting): v
 }
 
 function refill(queue: DeliveryStep, wanted: Wanted): number {
-  const { backlog, tenant } = wanted
-  const moved = moveAll(queue, tenant, frontOf(wanted))
+  const { backlog } = wanted
+  const moved = moveAll(queue, wanted, frontOf(wanted))
   backlog.trim(backlog.length - moved, null, false, 0)
   return moved
 }
 
-function overtake(queue: DeliveryStep, { backlog, tenant }: Wanted, argv: Argv): number {
+function overtake(queue: DeliveryStep, wanted: Wanted, argv: Argv): number {
+  const { backlog } = wanted
   const jobs = queue.at.level < OWN_KEYS_LEVEL ? [] : entriesOf(backlog, overtakersOf(argv))
-  const moved = moveAll(queue, tenant, jobs)
+  const moved = moveAll(queue, wanted, jobs)
   for (const { id } of jobs.slice(0, moved)) backlog.delete(id)
   return moved
 }
@@ -200,12 +208,16 @@ function apply(state: Keyspace, argv: Argv, at: ApplyContext, move: typeof overt
 }
 
 /** @returns how many it has moved */
-function moveAll(queue: DeliveryStep, tenant: string, front: Front): number {
+function moveAll(queue: DeliveryStep, { tenant, backlog }: Wanted, front: Front): number {
+  const from = { key: backlogKeyOf(queue.key, tenant) as string, stream: backlog }
   const { state, stream, at } = queue
   let moved = 0
   for (const { id, fields } of front) {
     if (idAt(stream.lastId, at.now) === null) break
-    const entry = withFields(fields, [BACKLOG_FIELDS.from, formatId(id)])
+    const entry = withFields(leaving(from, id, fields, at.level), [
+      BACKLOG_FIELDS.from,
+      formatId(id),
+    ])
     state.shared.growth.take(movedBytes(entry))
     const entryId = append(queue, entry, null)
     moveJob(queue, { kind: 'refill', tenant, entry, from: id, entryId })
