@@ -33,7 +33,7 @@ const CASES = [
   ...variants(Object.entries(LATE_ENTRIES)),
   ...variants(Object.entries(WHOLE)),
   ...variants(Object.entries(LONG_STREAMS)),
-  ...variants(Object.entries(TABLES), 2),
+  ...variants(Object.entries(TABLES), 3),
   ...Object.entries(TENANTS),
   ...Object.entries(JOURNALS),
   ...variants(Object.entries(LARGE), 0),

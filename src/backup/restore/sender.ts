@@ -17,6 +17,7 @@ import { latin1Of, storedSettingsIn, utf8Of } from '../../machine/stream/jobs/qu
 import { underOtherKey } from '../../machine/stream/jobs/restored-origins.ts'
 import { Stream } from '../../machine/stream/stream.ts'
 import { gapsFor } from '../../machine/stream/tenants/joining.ts'
+import { AddedAgain } from './added-again.ts'
 import {
   addOmission,
   bytesIn,
@@ -90,6 +91,7 @@ export class Sender {
   }
   /** The queues that wait to be reshaped, by `idOfForm`. */
   readonly #foreign = new Map<string, ForeignQueue>()
+  #addedAgain: AddedAgain | null = null
   #bytes = 0
   #offset = 0
   /** The key that was sent last is a backlog. */
@@ -105,6 +107,7 @@ export class Sender {
 
   async sendAll(past: PastCluster, filter: KeyFilter, reshaper: Reshaper): Promise<Changes> {
     const { units } = this.#selection
+    this.#addedAgain = new AddedAgain(this.#target, filter.time, () => this.#load.flush())
     for (const { id, form, reshapedBytes: bytes } of units)
       if (bytes > 0) this.#foreign.set(id, { form, bytes })
     const lost = units.filter(
@@ -127,6 +130,7 @@ export class Sender {
     await this.#load.flush()
     await this.#claim(small, held)
     await this.#sendForeign(reshaper)
+    for (const warning of this.#addedAgain.warnings()) this.#changes.warnings.push(warning)
     return this.#changes
   }
 
@@ -287,7 +291,8 @@ export class Sender {
     }
     const liveStays = from !== undefined || conflict === 'keep' || conflict === 'merge'
     const mayHaveNamesakes = liveStays && whole.queue?.isWhole === true && whole.parent !== null
-    const key = mayHaveNamesakes ? await withoutNamesakes(whole, this.#target) : whole
+    const own = (liveStays && (await this.#addedAgain?.without(whole))) || whole
+    const key = mayHaveNamesakes ? await withoutNamesakes(own, this.#target) : own
     const to = queuePartOf(key)?.form
     if (conflict !== null) this.#sent.note(key, from ?? to, to)
     const end = this.#bytes + key.name.length + wholeBytesOf(key.record.value, 1)

@@ -84,6 +84,40 @@ export const TABLES: Cases = {
     await expectJobs(rig, 'q', [...done, ...some, ...fresh], 'done')
   },
 
+  async 'a lost job stays out if its id was added again'(rig) {
+    const job = (id: string, data: string, options = '', fields = '', ms = HOUR) =>
+      rig.lines(`XADD q JOB ${ms} TABLE ${options}* data ${data} id ${id} ${fields}`.trim())
+    const addAll = async (data: string) => {
+      await job('running', data)
+      await job('order-7', data)
+      await job('edit', data, '', 'id-replace 1')
+      await job('delayed', data, `DELAY ${HOUR} `)
+      await job('expired', data, '', '', 1)
+      await job('order-7', data, 'TENANTS ', '@tenant acme')
+    }
+    const dataOf = async (state: string) => {
+      const [, jobs] = (await rig.lines(`XJOB LIST q ${state} 0 100`)) as unknown[][]
+      return jobs.map(each => mapOf(mapOf(each).fields)).map(({ id, data }) => `${id} ${data}`)
+    }
+    await rig.lines('XJOB DEFINE q {} NX')
+    await addAll('lost')
+    await job('order-7', 'lost', 'TENANTS ', '@tenant bolt')
+    await job('other', 'lost')
+    await rig.lines('XREADGROUP GROUP workers w COUNT 1 STREAMS q >')
+    await rig.backUp()
+    await rig.lines('DEL q {q}:@jobs {q}:later', 'XJOB DEFINE q {} NX')
+    await job('other', 'done')
+    await finishAll(rig, 'q')
+    await addAll('new')
+    const { warnings } = await rig.restore('--keys', 'q')
+    assert.match(warnings.join(), /q: left out 6 lost jobs whose id was added again/)
+    assert.deepEqual(await dataOf('waiting'), [
+      ...['expired lost', 'order-7 lost'],
+      ...['running new', 'order-7 new', 'edit new', 'expired new', 'order-7 new'],
+    ])
+    assert.deepEqual([await dataOf('delayed'), await dataOf('running')], [['delayed new'], []])
+  },
+
   async 'a queue gets the ids of its old partitions, and the other way round'(_, rig) {
     for (const [from, to] of [
       [0, 3],

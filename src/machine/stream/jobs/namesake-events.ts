@@ -1,6 +1,7 @@
 // What the life of a job means for a record that does not name it (table/namesakes.ts). Only transitions.ts calls these.
 
 import { NAMESAKES_LEVEL } from '../../../base/level.ts'
+import type { Ms } from '../../../base/types.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { StreamId } from '../stream-id.ts'
@@ -21,6 +22,8 @@ export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocat
   if (at.level < NAMESAKES_LEVEL || jobIdOf(entry) === '') return
   const [table, id] = [JobTable.of(state, key), scopedIdOf(entry)]
   const record = table?.find(id, false, true) ?? null
+  if (record === null && to.location === 'dead' && isUniqueOrReplaces(entry))
+    recordAgain(queue, entry, to)
   if (record === null || stringsOf(state, key, id).recordKey !== null) return
   const known = namesakesOf(record, at.now)
   record.namesakes =
@@ -28,6 +31,16 @@ export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocat
       ? withDeath(known, to.entryId)
       : withEarlier(known, to.entryId, findValue(entry, JOB_FIELDS.replace) >= 0)
   table?.rewrite(record, at.now)
+}
+
+/** A replay can kill a job whose record has expired. Without a record it would count as superseded. */
+function recordAgain({ state, key, at }: OnQueue, entry: EntryFields, letter: JobLocation): void {
+  const record = newTableRecord(scopedIdOf(entry), letter, 1, at.now)
+  record.namesakes = namesakesOf(record, at.now)
+  record.isUnique = true
+  record.replaces = findValue(entry, JOB_FIELDS.replace) >= 0
+  record.takenUntil = 0
+  JobTable.open(state, key, at, at.now + LOOK_MS)?.append(record, null, at.now)
 }
 
 /** The job `entry` has died in an additional group. The record of its id must last as long as that dead letter. */
@@ -51,7 +64,7 @@ export function noteDeathInGroup(
 }
 
 /** A group may be so far behind `workers` that the record of its job has expired. */
-function forgottenRecordOf(id: string, entryId: StreamId, now: number): TableRecord {
+function forgottenRecordOf(id: string, entryId: StreamId, now: Ms): TableRecord {
   const record = newTableRecord(id, { location: 'queue', entryId }, 1, now)
   return { ...record, isGone: true, takenUntil: 0, addedAt: 0 }
 }

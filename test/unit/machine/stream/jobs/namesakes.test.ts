@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NAMESAKES_LEVEL } from '../../../../../src/base/level.ts'
+import { ExtentCache } from '../../../../../src/machine/stream/extents/extent-cache.ts'
 import { searchLimits } from '../../../../../src/machine/stream/jobs/earlier-jobs.ts'
 import { deliveredOf, mapOf } from '../../../../support/delivery/answers.ts'
+import { Leader } from '../../../../support/delivery/leader.ts'
 import { DAY, TableQueue } from '../../../../support/delivery/table-queue.ts'
+import { StoredMachine } from '../../../../support/memory-extents.ts'
+import { useSmallTables } from '../../../../support/small-tables.ts'
+import { snapshotBytes } from '../../run.ts'
 
 const SUPERSEDED = /^!ERR the job is superseded: a newer job has taken its id/
 const unique = data => ({ data, fields: 'id-unique unfinished' })
@@ -224,4 +229,76 @@ test('a signal by id also reaches an earlier edit that has yet to wait for it', 
   assert.equal(q.run('XJOB SIGNAL q ID a approval 1'), 'accepted')
   for (const entry of entries)
     assert.equal(q.run(`XJOB SIGNAL q ENTRY ${entry} approval 2`), 'duplicate')
+})
+
+test('a unique job that a replay has killed is retried, also after its record has expired', () => {
+  const q = queueAt()
+  q.run('XCFGSET q MAXLEN 100 ACKED')
+  q.add('a', unique('1'))
+  q.finish()
+  q.pass(DAY)
+  assert.equal(q.table, null)
+  q.run('XGROUP SETID q workers 0')
+  for (const _ of [1, 2]) {
+    kill(q)
+    q.pass(DAY)
+    assert.deepEqual(redrive(q), [1, 0])
+  }
+})
+
+test('a replica foresees what it reads of namesakes on disk', t => {
+  t.after(useSmallTables({ blockRecords: 2 }))
+  const [leader, follower] = [
+    new StoredMachine(new ExtentCache({ capacity: () => 2 ** 20, spanBytes: 1, onWanted() {} })),
+    new StoredMachine(),
+  ]
+  const unforeseen = t.mock.method(follower.machine.extents.files, 'readNow')
+  const q = Object.assign(new Leader(), { level: NAMESAKES_LEVEL, machine: leader.machine })
+  q.onEntry = ({ payload, index, term }) => {
+    leader.load()
+    follower.machine.begin(payload, index, null, term)
+    while (!follower.machine.resume(10)) follower.load()
+  }
+  const add = (id, options = '') =>
+    q.run(`XADD q JOB ${DAY} TABLE ${options} * data 1 id ${id} id-replace 1 order ${id}`)
+  const addOthers = () => {
+    for (let i = 0; i < 8; i += 1) add(`other-${q.index}`)
+  }
+  const close = () => {
+    for (const key of ['q', '{q}:@jobs', '{q}:dead:workers', '{q}:dead:audit'])
+      q.run(`slotcast.close ${key} ${q.index.toString(16).padStart(16, '0')} 1`)
+  }
+  q.run('slotcast.block-entries 2')
+  q.run('XJOB DEFINE q {}')
+  withGroup(q)
+  for (const id of ['a', 'b', 'c', 'a', 'b', 'c', 'd', 'e', 'f']) add(id)
+  close()
+  for (const group of ['workers', 'audit']) for (let i = 0; i < 9; i += 1) kill(q, group)
+  for (const id of ['x', 'y', 'z', 'x', 'y', 'z']) {
+    add(id)
+    addOthers()
+  }
+  const [newest] = add('z', 'DELAY 5000')
+  addOthers()
+  close()
+  assert.ok(q.machine.keyspace.inspect('{q}:@jobs').storedBytes > 0)
+  assert.match(
+    q.run(
+      `XJOB RETRY q ENTRY dead:${q.machine.keyspace.inspect('{q}:dead:audit').firstId().ms}-0 GROUP audit`,
+    ),
+    SUPERSEDED,
+  )
+  assert.deepEqual(
+    [redrive(q, 'workers', 1), redrive(q, 'audit', 1)],
+    [
+      [1, 3],
+      [1, 3],
+    ],
+  )
+  assert.equal(q.run('XJOB SIGNAL q ID x approval 1'), 'accepted')
+  assert.equal(q.run('XJOB REMOVE q ID y'), 1)
+  assert.equal(q.run(`XJOB REMOVE q ENTRY ${newest}`), 1)
+  assert.equal(q.run('XJOB REMOVE q ID z'), 1)
+  assert.equal(unforeseen.mock.callCount(), 0)
+  assert.ok(snapshotBytes(follower.machine).equals(snapshotBytes(q.machine)))
 })
