@@ -3,7 +3,7 @@
 import { limits } from '../../base/limits.ts'
 import type { Ms } from '../../base/types.ts'
 import { NO_LIMIT, NO_RETENTION, type Retention } from './delivery/stream-delivery.ts'
-import type { Group } from './groups/group.ts'
+import { finishedTo } from './groups/finished.ts'
 import type { Lineage } from './lineage.ts'
 import { type MergeObstacle, trimObstacle } from './merge.ts'
 import { Runs } from './runs.ts'
@@ -135,13 +135,4 @@ export function obstacleToWork(
   const limit = { ...retention, maxAge: NO_LIMIT }
   const isOwn = length === 0 && retention === live.retention
   return isOwn ? null : trimObstacle(live, limit, { length, bytes, firstId: () => MIN_ID }, 0)
-}
-
-/** The group has finished all entries up to this ID. */
-export function finishedTo({ lastId, pending, management }: Group): StreamId {
-  pending.first()
-  const open = [pending.valid ? pending.id() : null, management?.lanes?.firstId() ?? null]
-  return open
-    .flatMap(id => (id === null ? [] : (previousId(id) ?? MIN_ID)))
-    .reduce(earlierId, lastId)
 }

@@ -12,7 +12,7 @@ import type { Forecasting } from '../../command.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { afterFence, hasSeries, parseSeries } from '../commands/ack-series.ts'
 import type { ReadArgs } from '../commands/read-options.ts'
-import { deadLetterKeyOf, targetKeysOf } from '../delivery/companions.ts'
+import { deadLetterKeyOf, laterKeyOf, targetKeysOf } from '../delivery/companions.ts'
 import type { Arrival } from '../delivery/due-entries.ts'
 import { lettersIn } from '../delivery/redrive.ts'
 import { foreseeStandingTrim } from '../delivery/standing-trim.ts'
@@ -21,7 +21,6 @@ import { pendingIds } from '../groups/stand-in.ts'
 import { parseId } from '../id-text.ts'
 import { WORKERS } from '../jobs/format.ts'
 import {
-  foreseeArrivingJobs,
   foreseeEndedLeases,
   foreseePendingJobs,
   foreseeReturningJobs,
@@ -31,6 +30,7 @@ import {
 import type { Rows } from '../rows.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, nextId, type StreamId } from '../stream-id.ts'
+import { foreseeLastJobs } from '../tenants/arrivals.ts'
 import { LINED_BYTES_MAX, LINED_MAX } from '../tenants/lining.ts'
 import { foreseeAlone, Removals } from './removals.ts'
 import { StoredRun } from './stored-run.ts'
@@ -93,6 +93,18 @@ export function foreseeArrivals(
     if (typeof how === 'number') continue
     if (how === 'copy' || stream.delivery?.ends.isRecurring(id)) foreseeAlone(stream.runs, id)
     else removals.add(id)
+  }
+}
+
+/** For the jobs of entries that leave the stream of delayed entries at `key`. */
+function foreseeArrivingJobs(
+  state: Keyspace,
+  key: string,
+  entryIds: (later: Stream) => Iterable<StreamId>,
+): void {
+  for (const queue of targetKeysOf(key)) {
+    foreseeReturningJobs(state, queue, laterKeyOf(queue), entryIds)
+    foreseeLastJobs(state, queue, entryIds)
   }
 }
 

@@ -4,8 +4,8 @@
 
 import { JOB_KEYS_LEVEL } from '../../../base/level.ts'
 import { type DeliveryStep, ROW_WORK } from '../delivery/step.ts'
+import { finishedTo } from '../groups/finished.ts'
 import type { Group } from '../groups/group.ts'
-import { finishedTo } from '../join-plan.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { openReplays } from './group-replays.ts'

@@ -7,13 +7,11 @@ import type { Argv } from '../../../../base/argv.ts'
 import { type IdSeries, idIn } from '../../../../base/id-series.ts'
 import type { Ms } from '../../../../base/types.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
-import { laterKeyOf, targetKeysOf } from '../../delivery/companions.ts'
 import { findValue, readNotes } from '../../delivery/notes.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
 import { StoredRun } from '../../extents/stored-run.ts'
 import type { Stream } from '../../stream.ts'
 import { compareIds, type StreamId } from '../../stream-id.ts'
-import { foreseeLastJobs } from '../../tenants/arrivals.ts'
 import { anonymousId, scopedIdOf } from '../../tenants/names.ts'
 import { tenantAt } from '../../tenants/tenant-name.ts'
 import { JOB_FIELDS, WORKERS } from '../format.ts'
@@ -186,18 +184,6 @@ export function foreseeMovingJobs(
   if (table === null) return
   const ahead = new RecordsAhead(table)
   for (const id of ids()) ahead.add(id)
-}
-
-/** For entries that leave the stream of delayed entries at `key`. */
-export function foreseeArrivingJobs(
-  state: Keyspace,
-  key: string,
-  entryIds: (later: Stream) => Iterable<StreamId>,
-): void {
-  for (const queue of targetKeysOf(key)) {
-    foreseeReturningJobs(state, queue, laterKeyOf(queue), entryIds)
-    foreseeLastJobs(state, queue, entryIds)
-  }
 }
 
 /** Whether word 2 names the group whose entries are jobs. */
