@@ -23,6 +23,8 @@ const SUSPENDED_MAX = 2 ** 32
 
 /** So many of a stream's oldest entries tell whether it has jobs. This changes only with a level. */
 const TELLING_ENTRIES = 16
+/** Larger entries end that look early, so that it stays within the forecast of XJOB JOIN. */
+const TELLING_BYTES = 1024 * 1024
 
 function isSuspended(count: number): boolean {
   return count < RETAINED_MAX && count >= RETAINED_MAX - SUSPENDED_MAX
@@ -84,10 +86,11 @@ export function hasOtherUse(stream: Stream, group: string): boolean {
   for (const [name, { management }] of stream.groups)
     if (name !== WORKERS && name !== group && management?.settings.orderBy !== JOB_FIELDS.order)
       return true
-  let [left, hasJob] = [TELLING_ENTRIES, false]
+  let [left, bytes, hasJob] = [TELLING_ENTRIES, 0, false]
   stream.after(MIN_ID, cursor => {
     hasJob = findValue({ bytes: cursor.bytes, bounds: cursor.bounds() }, JOB_FIELDS.data) >= 0
-    return !hasJob && --left > 0
+    bytes += cursor.wordBytes
+    return !hasJob && --left > 0 && bytes < TELLING_BYTES
   })
   return !hasJob
 }
