@@ -22,6 +22,7 @@ import { fits, type JobFilter, type Listed, listedAs, mayFit } from './filter.ts
 import { WORKERS } from './format.ts'
 import { endedJobOf, type FoundJob, type JobQueue } from './job-queue.ts'
 import type { JobLocation } from './job-record.ts'
+import { foreseeKept, withKeptFields } from './kept-jobs.ts'
 import {
   type BacklogPlace,
   backlogText,
@@ -217,7 +218,7 @@ export class JobPage {
     })
     for (const key of keys) {
       if (this.#budget.isSpent) return String(queue.state.recordOf(key)?.number)
-      this.#visit(queue.find(key.slice(prefix.length)))
+      this.#visit(withKeptFields(queue, queue.find(key.slice(prefix.length))))
     }
     return end === 0 ? null : String(end)
   }
@@ -235,6 +236,8 @@ export class JobPage {
       bytes += cursor.end - cursor.at
       return records.push(recordAt(cursor) as TableRecord) < VISITS_MAX && bytes < PAGE_BYTES_MAX
     })
+    const ended = records.filter(({ location }) => location === 'done')
+    foreseeKept(this.#queue, ended.slice(0, this.#budget.jobsLeft))
     let last = after
     for (const record of records) {
       if (this.#budget.isSpent) break
@@ -243,7 +246,7 @@ export class JobPage {
         !isAnonymous(record.id) &&
         isKnown(state, key, index.shortened(record)) &&
         index.isNewest(stream.runs, record)
-      this.#visit(isDone ? endedJobOf(record.id, record) : null)
+      this.#visit(isDone ? withKeptFields(this.#queue, endedJobOf(record.id, record)) : null)
       last = record.place as StreamId
     }
     const end = earlierId(stream.topId(), laterId(this.#ends.first, index.copiedTo))

@@ -60,6 +60,7 @@ import { locateInGroup } from '../further-groups.ts'
 import { endedJobOf, type FoundJob, JobQueue, type JobSelector } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
 import { keepFinishedOf } from '../keeping.ts'
+import { orReplayed, withKeptFields } from '../kept-jobs.ts'
 import { stringFiguresOf } from '../legacy/string-figures.ts'
 import { countsOf } from '../listing.ts'
 import { LOCATION_BYTES_MAX, locationOf } from '../location-text.ts'
@@ -178,7 +179,7 @@ function get(queue: JobQueue, named: Named, at: ApplyContext): Reply {
   const level = at.clusterLevel ?? at.level
   const selector = currentOf(state, named, level)
   if (isError(selector)) return selector
-  const job = queue.find(selector)
+  const job = withKeptFields(queue, queue.find(selector))
   // Once the `id` is free, a newer job in another partition may have it.
   const isFree = level >= SHARED_QUEUES_LEVEL && job?.hasRecord && !isIdTaken(state, key, job.id)
   return jobReply(job, at, { ...(isFree && { 'id-free': ONE }), ...journalFields(queue, job) })
@@ -239,8 +240,9 @@ function describe(queue: JobQueue, _args: unknown, at: ApplyContext): Reply {
 
 function forecast(state: Keyspace, argv: Argv, at: Forecasting, named: Named): void {
   const { key, group: name = WORKERS } = named
-  const job = currentOf(state, named, state.shared.level)
-  if (isError(job)) return
+  const current = currentOf(state, named, state.shared.level)
+  if (isError(current)) return
+  const job = orReplayed(state, key, current, state.shared.level)
   const removes = name === WORKERS && argv.is(1, 'REMOVE')
   if (removes && typeof job === 'string') foreseeEarlier(state, key, job, true, at)
   const found = typeof job === 'string' ? inspectRecord(state, key, job) : job
@@ -324,7 +326,8 @@ function writing(name: string, act: Act): CommandSpec {
       const isDone = isError(selector)
         ? selector
         : (fenceFault(queue, selector, args) ??
-          (isAllowed(queue, selector, args) && act(queue, selector, at, args)))
+          (isAllowed(queue, selector, args) &&
+            act(queue, orReplayed(state, args.key, selector, at.level), at, args)))
       return isError(isDone) ? isDone : integer(Number(isDone))
     },
   })
@@ -351,7 +354,10 @@ function parseSignal(argv: Argv): Signal | ErrorReply {
 }
 
 function addresseeOf(state: Keyspace, named: Named): JobSelector | ErrorReply {
-  const job = currentOf(state, named, JOURNAL_LEVEL)
+  const current = currentOf(state, named, JOURNAL_LEVEL)
+  const job = isError(current)
+    ? current
+    : orReplayed(state, named.key, current, state.shared.level, true)
   return typeof job === 'string' ? (begunNamesakeOf(state, named.key, job) ?? job) : job
 }
 
