@@ -12,7 +12,7 @@ import { type BlockSlice, boundsIn } from '../block.ts'
 export type SliceReply = {
   readonly kind: 'slice'
   readonly slice: BlockSlice
-  /** The integers that follow the fields of each entry but the last, and those of the last. */
+  /** The integers that follow the fields of each entry but the last, and the items that follow those of the last. */
   readonly numbers: readonly Reply[]
   readonly lastNumbers: readonly Reply[]
 }
@@ -50,8 +50,9 @@ class SlicedReply {
 
 function bytesOf({ slice, numbers, lastNumbers }: SliceReply): number {
   const { count, names, wordBytes } = slice
-  const words = count * names.length + (count - 1) * numbers.length + lastNumbers.length
-  return entryRepliesBytes(count, words, wordBytes)
+  const words = count * names.length + (count - 1) * numbers.length
+  const lastBytes = lastNumbers.reduce((sum, each) => sum + replyBytes(each), 0)
+  return entryRepliesBytes(count, words, wordBytes) + lastBytes
 }
 
 export function entriesOf({ slice, numbers, lastNumbers }: SliceReply): Reply[] {

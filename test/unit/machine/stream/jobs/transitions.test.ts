@@ -96,5 +96,9 @@ test('delivery reaches jobs only through their transitions and their format', ()
   )
   // The alarms also ask a table of ids when it needs a sweep.
   const ofTable = ['table/commands.ts', 'table/sweep.ts']
-  assert.deepEqual([...new Set(imported)].sort(), ['format.ts', ...ofTable, 'transitions.ts'])
+  // Delivery writes the entries that move, so it asks which origin they take along and whether they may move.
+  const ofMoves = ['group-replays.ts', 'origins.ts', 'superseding.ts']
+  // Its figures leave out the entries of another queue.
+  const expected = ['format.ts', 'own-counts.ts', 'transitions.ts', ...ofTable, ...ofMoves]
+  assert.deepEqual([...new Set(imported)].sort(), expected.sort())
 })
