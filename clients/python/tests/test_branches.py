@@ -148,6 +148,22 @@ def test_the_steps_that_a_task_group_has_cancelled_run_again_with_the_one_that_f
     assert effects == ["flight", "hotel", "undo", "flight", "hotel"]
 
 
+def test_a_step_that_ends_although_it_has_timed_out_gets_no_fallback(runner: Runner, effects: Effects) -> None:
+    async def card() -> str:
+        with contextlib.suppress(asyncio.CancelledError):
+            await effects.slow("card", 60)()
+        return "card"
+
+    async def handle(job: aio.Job[None]) -> object:
+        try:
+            return await asyncio.wait_for(job.step("card", card), 0.6)
+        except TimeoutError:
+            return await job.step("wallet", effects.of("wallet"))
+
+    assert runner.run(handle, attempts=2) == "card"
+    assert effects == ["card"]
+
+
 def test_a_timeout_of_asyncio_around_a_wait_fails_the_attempt(runner: Runner, effects: Effects) -> None:
     async def handle(job: aio.Job[None]) -> None:
         with contextlib.suppress(TimeoutError):
@@ -256,6 +272,34 @@ def test_an_error_that_nobody_has_looked_at_fails_the_attempt(runner: Runner, ef
     assert list(map(str, runner.failures)) == ["mail has failed"]
 
 
+def test_a_step_that_nobody_awaits_inside_another_one_fails_that_one(runner: Runner, effects: Effects) -> None:
+    async def handle(job: aio.Job[None]) -> None:
+        async def outer() -> None:
+            asyncio.create_task(job.step("inner", effects.of("inner", fails=1)))  # noqa: RUF006
+
+        await job.step("outer", outer)
+
+    runner.run(handle, attempts=2)
+    assert effects == ["inner", "inner"]
+
+
+def test_only_the_latest_of_the_steps_that_raise_one_object_runs_again(runner: Runner, effects: Effects) -> None:
+    outage = LookupError("outage")
+
+    def call(name: str) -> None:
+        effects.append(name)
+        if effects.count(name) == 1:
+            raise outage
+
+    def handle(job: slotcast.Job[None]) -> None:
+        with contextlib.suppress(LookupError):
+            job.step("card", lambda: call("card"))
+        job.step("wallet", lambda: call("wallet"))
+
+    runner.run(handle, attempts=2)
+    assert effects == ["card", "wallet", "wallet"]
+
+
 def test_an_error_that_was_looked_at_without_being_raised_counts_as_caught(runner: Runner, effects: Effects) -> None:
     def handle(job: slotcast.Job[None]) -> object:
         async def gather() -> object:
@@ -270,20 +314,33 @@ def test_an_error_that_was_looked_at_without_being_raised_counts_as_caught(runne
     assert runner.run(handle) == ["a has failed", "[LookupError('b has failed')]"]
 
 
-def test_a_branch_goes_on_beside_a_wait_even_if_it_begins_late(runner: Runner, effects: Effects) -> None:
+@pytest.mark.parametrize("way", ["gather", "group", "body", "pool"])
+def test_a_branch_goes_on_beside_a_wait_even_if_it_begins_late(runner: Runner, effects: Effects, way: str) -> None:
     async def request(job: aio.Job[None]) -> None:
-        await asyncio.sleep(0.05)
+        await asyncio.sleep(0.2)
         await job.step("draft", effects.slow("draft", 0.3))
         await job.step("ask", effects.of("ask"))
 
-    async def handle(job: aio.Job[None]) -> object:
-        return await asyncio.gather(job.wait_for("approval"), request(job))
+    async def in_task(job: aio.Job[None]) -> object:
+        if way == "gather":
+            return (await asyncio.gather(job.wait_for("approval"), request(job)))[0]
+        async with asyncio.TaskGroup() as group:
+            group.create_task(request(job))
+            return await (job.wait_for("approval") if way == "body" else group.create_task(job.wait_for("approval")))
+
+    def in_thread(job: slotcast.Job[None]) -> object:
+        with ThreadPoolExecutor() as pool:
+            approval = pool.submit(job.wait_for, "approval")
+            time.sleep(0.2)
+            for name in ("draft", "ask"):
+                job.step(name, effects.of(name))
+        return approval.result()
 
     def approve(api: Either, queue: Any) -> None:
         until(lambda: "ask" in effects)
         api.do(queue.signal, "a", "approval")
 
-    assert runner.run(handle, meanwhile=approve) == [True, None]
+    assert runner.run(in_thread if way == "pool" else in_task, meanwhile=approve) is True
     assert effects == ["draft", "ask"]
 
 

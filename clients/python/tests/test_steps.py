@@ -199,6 +199,32 @@ def test_a_time_that_has_passed_is_over_and_an_infinite_timeout_is_none(client: 
     assert queue.wait("a", 10) == ["timed out", 7]
 
 
+def test_the_jobs_of_a_series_have_their_own_idempotency_keys_in_every_attempt(client: Client, name: str) -> None:
+    keys: dict[int, list[str]] = {}
+
+    def handle(job: slotcast.Job[int]) -> None:
+        keys.setdefault(job.data, []).append(job.idempotency_key)
+        if job.delivery == 1:
+            raise RuntimeError("once more")
+
+    queue = client.queue(name)
+    queue.add_many(NewJob(n) for n in range(20))
+    queue.work(handle, concurrency=20, backoff=(0.001, 0.001), on_failure=lambda *_: None)
+    until(lambda: sum(map(len, list(keys.values()))) == 40)
+    assert all(first == second for first, second in keys.values())
+    assert len({first for first, _ in keys.values()}) == 20
+
+
+def test_run_says_that_an_earlier_job_with_its_id_keeps_no_result(either: Connect, name: str) -> None:
+    api = either()
+    queue = api.client.queue(name)
+    api.do(queue.add, None, id="a")
+    api.do(queue.work, lambda job: 42)
+    with pytest.raises(slotcast.JobError, match="without keep_result") as raised:
+        api.do(queue.run, None, id="a")
+    assert (raised.value.why, api.do(queue.wait, "a")) == ("dropped", None)
+
+
 def test_a_signal_without_a_value_is_true(client: Client, name: str) -> None:
     queue = client.queue(name)
     queue.add(None, id="a", keep_result=True)

@@ -1,6 +1,7 @@
 """`slotcast.testing`. The cluster needs the program in SLOTCAST_BIN."""
 
 import asyncio
+import copy
 import os
 import socket
 from pathlib import Path
@@ -24,6 +25,19 @@ def test_a_job_records_progress_and_can_be_cancelled() -> None:
     job.cancel()
     assert handle(job) == ("one", "mail", 3, True, "timeout")
     assert job.reported == [[1], [1]]
+
+
+def test_each_job_has_its_own_idempotency_key_unless_the_test_gives_one() -> None:
+    assert len({make(None).idempotency_key for make in (testing.job, testing.job, testing.aio_job)}) == 3
+    assert copy.copy(testing.job(None, idempotency_key="key")).idempotency_key == "key"
+
+
+def test_a_job_gives_the_error_of_a_step_to_its_handler() -> None:
+    job = testing.job(None)
+    with pytest.raises(ZeroDivisionError):
+        job.step("card", lambda: 1 / 0)
+    assert job.step("wallet", lambda: 7) == 7
+    assert [each.name for each in job.asked] == ["card", "wallet"]
 
 
 def test_an_asyncio_job_does_the_same() -> None:

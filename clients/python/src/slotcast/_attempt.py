@@ -24,8 +24,6 @@ _LOSSES = {
 # The varints before the values of each entry of a series.
 _SKIPPED = 3
 
-HANDLER_THREAD = "slotcast-handler"
-
 DONE = JobOutcome(done=b"")
 """All jobs that are done without a result share it, so it must not be changed."""
 

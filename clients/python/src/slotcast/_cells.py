@@ -1,6 +1,7 @@
 """The requests of a worker's handlers for steps, sleeps, signals and children. They outlast a call of Work."""
 
 import asyncio
+import math
 import os
 import threading
 from collections.abc import Callable, Coroutine
@@ -11,10 +12,17 @@ from typing import Any
 from . import _clock
 from ._answers import Answer
 from ._arguments import Name
-from ._attempt import HANDLER_THREAD, Attempt
+from ._attempt import Attempt
 from ._children import continue_trace, write_children
 from ._errors import ReplyError, SlotcastError, UnrecoverableError, log
-from ._generated.work_pb2 import CellAnswer, CellRequest, ChildOutcome, JobServiceWorkRequest, JobServiceWorkResponse
+from ._generated.work_pb2 import (
+    CellAnswer,
+    CellRequest,
+    ChildOutcome,
+    JobServiceWorkRequest,
+    JobServiceWorkResponse,
+    LateBranch,
+)
 from ._journal import Journal
 from ._link import Link
 from ._new_job import NewJob
@@ -39,7 +47,7 @@ class _Open:
 
 
 class Cells:
-    """Only `journal_of` and `post` may be called from other threads than that of the loop."""
+    """Only `journal_of`, `post` and `post_late` may be called from other threads than that of the loop."""
 
     def __init__(self, link: Link, running: dict[str, Attempt], wake: Callable[[], None]) -> None:
         self.link = link
@@ -49,6 +57,7 @@ class Cells:
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._open: dict[str, dict[int, _Open]] = {}  # by token and call
+        self.late: list[LateBranch] = []
         # The state of the current call.
         self.unsent: dict[_Open, None] = {}
         self._is_served: bool | None = None
@@ -67,6 +76,11 @@ class Cells:
                 f"the request for {request.name[:256]!r} has {size} bytes, and the limit is 32 MiB"
             )
         self._loop.call_soon_threadsafe(self._add, attempt, _Open(self.journal_of(attempt), request, size, answer))
+
+    def post_late(self, late: LateBranch) -> None:
+        refuse_inherited(self._pid, "job")
+        self._loop.call_soon_threadsafe(self.late.append, late)
+        self._loop.call_soon_threadsafe(self._wake)
 
     def end(self, attempt: Attempt) -> None:
         """Fails the requests of an attempt that is cancelled or over."""
@@ -156,10 +170,10 @@ class _WorkersJournal(Journal):
         write_children(request.children, self._cells.link, queue, jobs)
         continue_trace(request.children, self._attempt.further_fields())
 
-    def _is_in_branch(self) -> bool:
-        if (own := self._attempt.task) is None:
-            return threading.current_thread().name != HANDLER_THREAD
-        return (task := asyncio.current_task(own.get_loop())) is not own and task not in self.tasks
+    def _report_late(self, cell: str, seconds: float) -> None:
+        late = LateBranch(token=self._attempt.token, cell=cell)
+        late.after.FromMilliseconds(math.ceil(seconds * 1000))
+        self._cells.post_late(late)
 
     async def paced[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         return await self._cells.link.pacer.run(work)

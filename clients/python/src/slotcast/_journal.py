@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import itertools
 import os
+import sys
 import threading
 from collections.abc import Coroutine, Iterable, Iterator
 from concurrent.futures import Future
@@ -23,14 +24,13 @@ from ._generated.work_pb2 import CaughtError, CellAnswer, CellRequest, JobOutcom
 from ._new_job import NewJob
 from ._recorded_error import Record, read_error, write_error
 from ._step_errors import StepErrors
+from ._task_groups import TaskGroups
 from ._turns import Turn, Turns, running_future
-from ._unseen import Branches
+from ._unseen import Branches, current_branch
 from ._waits import QueueHandle, children_of, write_sleep, write_timeout
 
 _PARKED = "the job is parked, and its handler runs again when the wait is over"
 _DROPPED = "the handler has ended without this wait"
-# A node parks a lone wait at once, since it knows of no other branch. That one gets this long to make its first call.
-_GRACE_SECONDS = 0.1
 
 _ENCLOSING_STEP: ContextVar[Call | None] = ContextVar("slotcast_step", default=None)
 
@@ -45,10 +45,14 @@ class Call:
     """The step whose function makes this call."""
     turns: Turns
     turn: Turn
-    is_in_branch: bool
     answer: Future[Answer] = field(default_factory=running_future)
     """That of its latest request."""
+    left: Future[None] = field(default_factory=running_future)
+    """It is done once the call is no longer open."""
     inner: Turns | None = None
+    branches: Branches = field(default_factory=Branches)
+    """Those that the function of this step has started."""
+    has_calls: bool = False
     interruption: BaseException | None = None
     """A call inside this step has parked or closed the journal, so what its function makes of that is not stored."""
     is_dropped: bool = False
@@ -70,6 +74,7 @@ class Journal:
         """The names that have got the answer `park`."""
         self.errors = StepErrors()
         self.branches = Branches()
+        self.groups = TaskGroups()
         self.tasks: set[asyncio.Task[Any]] = set()
         """Those of the steps of an asyncio handler."""
         self.stopped: Future[None] = running_future()
@@ -77,7 +82,7 @@ class Journal:
         self.changed: Future[None] = running_future()
         """It is done, and replaced, whenever a call begins or ends."""
         self.pid = os.getpid()
-        self.began_at = self._answered_at = _clock.now()
+        self.began_at = _clock.now()
         self._lock = threading.RLock()
         self._numbers = itertools.count(1)
         self._pauses = itertools.count(1)
@@ -88,6 +93,8 @@ class Journal:
         self._failure: BaseException | None = None
         self._thrown: list[BaseException] = []
         self._runs_again = False
+        self._parked_at: float | None = None  # only until a late branch is reported
+        self._got_parked: set[object] = set()
 
     def _send(self, request: CellRequest, answer: Future[Answer]) -> None:
         raise NotImplementedError
@@ -95,9 +102,8 @@ class Journal:
     def _write_children(self, request: CellRequest, queue: QueueHandle | Name, jobs: list[NewJob]) -> None:
         raise NotImplementedError
 
-    def _is_in_branch(self) -> bool:
-        """Whether the caller runs beside the handler, in a thread or a task that the handler has started."""
-        return False
+    def _report_late(self, cell: str, seconds: float) -> None:
+        """A branch has made a call so long after the wait `cell` has parked."""
 
     async def paced[Result](self, work: Coroutine[Any, Any, Result]) -> Result:
         return await work
@@ -127,13 +133,33 @@ class Journal:
     def _request(self, name: str) -> CellRequest:
         if not isinstance(name, str):
             raise TypeError(f"the name must be a str, not {type(name).__name__}")
-        for task, wait in self._timed_out:
-            if not task.done() and not task.cancelling():
-                advice = "which another run would not repeat: give the wait its own timeout"
-                self.close(SlotcastError(f"a timeout of asyncio has cancelled the wait {wait!r}, {advice}"))
-        if refusal := self._closed_by or (Parked(_PARKED) if self.parked else None):
-            raise _interrupt(self._enclosing_step(), refusal)
+        for task, what in self._timed_out:
+            if not task.done() and not task.cancelling():  # a timeout takes its cancellation back
+                self.close(SlotcastError(f"a timeout of asyncio has cancelled {what}"))
+        if self._closed_by is not None:
+            raise _interrupt(self._enclosing_step(), self._closed_by)
+        if self.parked:
+            self._note_refusal()
+            raise _interrupt(self._enclosing_step(), Parked(_PARKED))
         return CellRequest(call=next(self._numbers), name=name)
+
+    def _note_refusal(self) -> None:
+        """A caller that has not caught Parked is a branch that the wait has cut off."""
+        if current_branch() in self._got_parked or _comes_from_parked(sys.exception()):
+            return
+        with self._lock:
+            parked_at, self._parked_at = self._parked_at, None
+        if parked_at is not None:
+            self._report_late(self.parked[0], _clock.now() - parked_at)
+
+    def note_raised(self, error: BaseException) -> None:
+        """A call raises this error in the caller's thread or task."""
+        if isinstance(error, Parked):
+            self._got_parked.add(current_branch())
+        elif isinstance(error, Exception):
+            self.branches.watch(error)
+            if step := self._enclosing_step():
+                step.branches.watch(error)
 
     def _enclosing_step(self) -> Call | None:
         step = _ENCLOSING_STEP.get()
@@ -144,11 +170,13 @@ class Journal:
         # Under the lock, no later call overtakes the errors that this one carries.
         with self._lock:
             turns = step.inner if step and step.inner else self._turns
-            call = self._open[request.call] = Call(self, request, step, turns, turns.begin(), self._is_in_branch())
+            call = self._open[request.call] = Call(self, request, step, turns, turns.begin())
             request.within.extend([*step.first.within, step.first.call] if step else ())
-            request.caught.extend(self.errors.take_pending())
-            if not self._ask(call, request):
-                self.errors.put_back(request.caught)
+            request.caught.extend(self.errors.pending())
+            if self._ask(call, request):
+                self.errors.note_sent(request.caught)
+        if step:
+            step.has_calls = True
         self._note_change()
         return call
 
@@ -163,10 +191,12 @@ class Journal:
         finally:
             with contextlib.suppress(ValueError):  # the collector closes an abandoned task in another context
                 _ENCLOSING_STEP.reset(token)
-        if step.interruption is not None:
-            raise step.interruption
 
     def store(self, step: Call, result: object) -> Future[Answer]:
+        if step.interruption is not None:
+            raise step.interruption
+        if unseen := step.branches.unseen():  # no later run would make those calls again
+            raise unseen[0]
         try:
             written = b"" if result is None else _json.dump(result, f"the result of the step {step.name!r}")
         except (TypeError, ValueError) as error:
@@ -176,23 +206,43 @@ class Journal:
     def report_failure(self, step: Call) -> Future[Answer]:
         return self._ask_again(step, CellRequest(step=True, failed=True))
 
-    def keep_error(self, step: Call, error: BaseException, notes: Record | None = None) -> None:
-        """The step has failed in its turn. Only an Exception is kept, or a cancellation, which comes with `notes`."""
-        is_over = isinstance(step.answer.result(), BaseException)
-        if is_over or step.interruption is not None or self._closed_by is not None or _comes_from_parked(error):
-            return
-        if notes is None and not isinstance(error, Exception):
-            return
-        nested = [name for name in self.errors.names_in(error) if name != step.name]
-        written = write_error(error, (notes or {}) | {"nested": nested})
-        self.errors.give(
-            error, [step.name, *nested], CaughtError(name=step.name, error=written, previous=step.previous)
-        )
-        self.note_progress()
+    def keep_error(self, step: Call, error: BaseException) -> None:
+        """The step has failed in its turn."""
+        if isinstance(error, Exception):
+            self._keep(step, error, error, {})
 
-    def note_progress(self) -> None:
+    def keep_cancellation(self, step: Call, cancellation: BaseException, error: BaseException, notes: Record) -> None:
+        """The step's caller has got `cancellation`, and its function has then ended with `error`."""
+        self._keep(step, cancellation, error, notes)
+
+    def _keep(self, step: Call, given: BaseException, error: BaseException, notes: Record) -> None:
+        is_over = isinstance(step.answer.result(), BaseException) or self._closed_by is not None
+        if is_over or step.interruption is not None or _comes_from_parked(error):
+            return
+        self.note_end(step)
+        record = notes | {"nested": self.errors.recorded_in([error], step.first)}
+        self.give(
+            step, given, record, CaughtError(name=step.name, error=write_error(given, record), previous=step.previous)
+        )
+
+    def give(self, step: Call, error: BaseException, record: Record, new: CaughtError | None = None) -> None:
+        """The handler gets the error of a step. No later run makes the calls inside it, so the record names them."""
+        names = record.get("nested")
+        nested = [name for name in names if isinstance(name, str)] if isinstance(names, list) else []
+        self.errors.give(error, step.first, nested, new)
+        if isinstance(cause := record.get("because"), str):
+            self.errors.blame([step.name, *nested], cause)
+
+    def note_end(self, step: Call) -> None:
         """The function of a step has ended. If the job parks already, its branch can only go on in another run."""
+        if step.has_calls:
+            self.errors.drop_inside(step.first)
         self._runs_again |= bool(self.parked)
+
+    def forgotten_in(self, step: Call) -> list[Call]:
+        """Returns the open steps and children that the function of `step` has left behind, but no loser of a race."""
+        calls = [call for call in self._open.copy().values() if call.step is step and not call.previous]
+        return [call for call in calls if call.first.step or call.first.HasField("children")]
 
     def hold_back_park(self, step: Call) -> tuple[Future[Answer], CellRequest]:
         """Begins a step that is never stored, since a node lets no wait park while a step runs.
@@ -232,7 +282,6 @@ class Journal:
             if isinstance(answer, CellAnswer) and answer.park:
                 call.turns.follow(call.turn)
             elif isinstance(answer, CellAnswer):
-                self._answered_at = _clock.now()
                 must_run = request.step and not request.failed and answer.empty
                 if not must_run and not (request.HasField("result") and answer.HasField("error")):
                     call.turns.end(call.turn, call.name)
@@ -243,13 +292,6 @@ class Journal:
     def previous_of(self, number: int) -> str:
         return call.previous if (call := self._open.get(number)) else ""
 
-    def grace_left(self, call: Call) -> float:
-        """Returns the seconds for which the caller must still keep the answer `park` to itself."""
-        answer = call.answer.result()
-        if not (isinstance(answer, CellAnswer) and answer.park and call.is_in_branch) or self.stopped.done():
-            return 0
-        return max(call.turn.began_at, self._answered_at) + _GRACE_SECONDS - _clock.now()
-
     # The caller takes an answer.
 
     def check(self, call: Call, answer: Answer) -> CellAnswer:
@@ -259,6 +301,7 @@ class Journal:
         if answer.park:
             with self._lock:
                 if not call.is_dropped:
+                    self._parked_at = self._parked_at if self.parked else _clock.now()
                     self.parked.append(call.name)
                     self._stop()
             raise _interrupt(call.step, Parked(_DROPPED if call.is_dropped else _PARKED))
@@ -278,14 +321,14 @@ class Journal:
             title = f"{record.get('type')}: {record.get('message')}"[:400]
             how = f"has failed with an error that cannot be made again here ({title}): {text_of(why)}"
             raise self.diverge(step, how) from None
-        self.errors.give(error, [step.name, *nested_in(record)])
+        self.give(step, error, record)
         raise error
 
     def results_of(self, call: Call, answer: CellAnswer) -> list[Any]:
         try:
             return results_of(answer)
         except ChildrenFailed as error:
-            self.errors.give(error, [call.name], CaughtError(name=call.name, previous=call.previous))
+            self.errors.give(error, call.first, [], CaughtError(name=call.name, previous=call.previous))
             raise
 
     def diverge(self, step: Call, how: str) -> BaseException:
@@ -306,14 +349,20 @@ class Journal:
 
     def leave(self, call: Call) -> None:
         call.turns.wake(call.turn)
-        self._open.pop(call.first.call, None)
+        if self._open.pop(call.first.call, None):
+            call.left.set_result(None)
         self._note_change()
 
-    def abandon(self, call: Call, task: asyncio.Task[Any] | None) -> None:
+    def refuse_timeout(self, what: str) -> None:
+        """No other run would cancel this call. So if a timeout has, the handler must not go on to its fallback."""
+        if task := asyncio.current_task():
+            self._timed_out.append((task, what))
+
+    def abandon(self, call: Call) -> None:
         """The caller of a wait is cancelled. A parent still waits for its children, and a job that parks for all."""
         call.turns.wake(call.turn)
-        if task and not call.previous and not self.parked:
-            self._timed_out.append((task, call.name))
+        if not call.previous and not self.parked:
+            self.refuse_timeout(f"the wait {call.name!r}, which cannot be recorded: give the wait its own timeout")
 
         def take(answer: Future[Answer]) -> None:
             with contextlib.suppress(BaseException):
@@ -341,7 +390,9 @@ class Journal:
     def is_settled(self, error: BaseException | None) -> bool:
         """Drops the waits that no longer matter, and returns whether no other call is open."""
         parks = bool(self.parked) or isinstance(error, Parked)
-        fails = self._closed_by is not None or (error is not None and (not parks or bool(self.errors.names_in(error))))
+        fails = self._closed_by is not None or (
+            error is not None and (not parks or self.errors.has_error_of_call(error))
+        )
         with self._lock:
             if fails:
                 self._stop()
@@ -360,7 +411,7 @@ class Journal:
         unseen = self.branches.unseen()
         self._thrown += [*unseen, *([] if error is None else [error])]
         own = None if error is None else without_parked(error)
-        if own is not None and self.parked and not self.errors.names_in(own):
+        if own is not None and self.parked and not self.errors.has_error_of_call(own):
             own = None
         if unseen and (own is None or is_retry_later(own)):
             own = unseen[0]
@@ -380,23 +431,17 @@ class Journal:
             if call.is_dropped:
                 _release(call)
         if self.is_parked:
-            caught = self.errors.take_pending()
+            caught = self.errors.pending()
             return JobOutcome(parked={"cells": self.parked, "caught": caught, "runs_again": self._runs_again})
         if outcome.WhichOneof("outcome") in ("failed", "rejected", "released"):
             outcome.rethrown.extend(
-                self.errors.rethrown([*self._thrown, *([self._closed_by] if self._closed_by else [])])
+                self.errors.recorded_in([*self._thrown, *([self._closed_by] if self._closed_by else [])])
             )
         return outcome
 
 
 def record_in(answer: CellAnswer) -> Record:
     return record if isinstance(record := _json.load_or_none(answer.thrown), dict) else {}
-
-
-def nested_in(record: Record) -> list[str]:
-    """Returns the names of the calls inside a step that its error comes from. No later run makes those calls."""
-    names = record.get("nested")
-    return [name for name in names if isinstance(name, str)] if isinstance(names, list) else []
 
 
 def _interrupt(step: Call | None, error: BaseException) -> BaseException:

@@ -1,63 +1,86 @@
 """The errors that a handler has got from its steps and children: which it has gone on past, and which it rethrows."""
 
 import threading
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
-from ._generated.work_pb2 import CaughtError
+from ._generated.work_pb2 import CaughtError, CellRequest
 
 _WALKED_MAX = 100_000
+# A request must fit into a frame. The next one carries the rest.
+_CAUGHT_BYTES_MAX = 2**24
+
+
+class _Given(NamedTuple):
+    error: BaseException  # it is held, so that no other object gets the same id
+    names: list[str]
+    within: Sequence[int]
 
 
 class StepErrors:
-    """Any thread may use it."""
+    """Any thread may use it. A call is known by its first request."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._pending: list[CaughtError] = []
-        # Each item holds its error, so that no other object gets the same id.
-        self._given: dict[int, tuple[BaseException, list[str]]] = {}
+        self._pending: dict[str, tuple[CaughtError, Sequence[int]]] = {}
+        self._never_stored: set[str] = set()
+        self._given: dict[int, list[_Given]] = {}
         self._cancelled_by: dict[str, list[str]] = {}
 
-    def give(self, error: BaseException, names: Iterable[str], pending: CaughtError | None = None) -> None:
-        """`names` are those of the call, and of the calls inside it that the error comes from."""
+    def give(self, error: BaseException, call: CellRequest, nested: list[str], new: CaughtError | None = None) -> None:
+        """`nested` names the calls inside this one that the error comes from."""
         with self._lock:
-            self._given.setdefault(id(error), (error, []))[1].extend(names)
-            if pending is not None:
-                self._pending.append(pending)
+            self._given.setdefault(id(error), []).append(_Given(error, [call.name, *nested], call.within))
+            if new is not None:
+                self._pending[call.name] = new, call.within
 
     def blame(self, cancelled: Iterable[str], cause: str) -> None:
         """A TaskGroup cancels its other steps when one fails. They run again if that one does."""
         with self._lock:
             self._cancelled_by.setdefault(cause, []).extend(cancelled)
 
-    def take_pending(self) -> list[CaughtError]:
+    def drop_inside(self, step: CellRequest) -> None:
+        """The end of a step stands for all that has happened inside it."""
         with self._lock:
-            taken, self._pending = self._pending, []
-            return taken
+            for name, (caught, within) in list(self._pending.items()):
+                if step.call in within:
+                    del self._pending[name]
+                    self._never_stored.update([name] if caught.error else [])
 
-    def put_back(self, unsent: Iterable[CaughtError]) -> None:
+    def pending(self) -> list[CaughtError]:
         with self._lock:
-            self._pending[:0] = unsent
+            found, size = [], 0
+            for caught, _ in self._pending.values():
+                if (size := size + len(caught.error)) <= _CAUGHT_BYTES_MAX:
+                    found.append(caught)
+            return found
 
-    def names_in(self, error: BaseException) -> list[str]:
-        """Returns the names of the calls whose errors are `error`, its explicit causes or members of its groups."""
-        return list(dict.fromkeys(self._walk(error)))
+    def note_sent(self, caught: Iterable[CaughtError]) -> None:
+        with self._lock:
+            for each in caught:
+                self._pending.pop(each.name, None)
 
-    def rethrown(self, errors: Iterable[BaseException]) -> list[str]:
-        """Leaves out the steps whose errors are pending, since nothing is stored for those."""
-        names = [name for error in errors for name in self._walk(error)]
-        names += [other for name in names for other in self._cancelled_by.get(name, ())]
-        unstored = {each.name for each in self._pending if each.error}
+    def has_error_of_call(self, error: BaseException) -> bool:
+        return any(True for _ in self._walk(error, None))
+
+    def recorded_in(self, errors: Iterable[BaseException], step: CellRequest | None = None) -> list[str]:
+        """Names the calls, inside `step` if it is given, whose errors are among these and may be stored."""
+        names = [name for error in errors for name in self._walk(error, step)]
+        with self._lock:
+            names += [other for name in names for other in self._cancelled_by.get(name, ())]
+            # An earlier run may have caught the error of children, although it is pending again.
+            unstored = self._never_stored | {name for name, (caught, _) in self._pending.items() if caught.error}
         return [name for name in dict.fromkeys(names) if name not in unstored]
 
-    def _walk(self, error: BaseException) -> Iterator[str]:
+    def _walk(self, error: BaseException, step: CellRequest | None) -> Iterator[str]:
+        """It follows explicit causes and groups. Several steps may raise one object, so the latest counts."""
         found, seen = [error], set[int]()
         while found and len(seen) < _WALKED_MAX:
             if id(each := found.pop()) in seen:
                 continue
             seen.add(id(each))
-            if given := self._given.get(id(each)):
-                yield from given[1]
+            if given := [one for one in self._given.get(id(each), ()) if step is None or step.call in one.within]:
+                yield from given[-1].names
                 continue
             found += each.exceptions if isinstance(each, BaseExceptionGroup) else ()
             found += () if each.__cause__ is None else (each.__cause__,)

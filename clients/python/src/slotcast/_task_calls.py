@@ -12,7 +12,7 @@ from ._arguments import check_callable
 from ._calls import complete
 from ._errors import Parked
 from ._generated.work_pb2 import CellAnswer
-from ._journal import Call, Journal, nested_in, record_in
+from ._journal import Call, Journal, record_in
 from ._process import end_if_child
 from ._recorded_error import Record
 from ._turns import let_tasks_run
@@ -99,6 +99,8 @@ class _Step:
                 except asyncio.CancelledError:
                     if self._is_cancellable and not journal.parked:
                         task.cancel()
+            if self._notes.get("because") == "" and not task.cancelled() and isinstance(task.result(), CellAnswer):
+                journal.refuse_timeout(f"the step {self._call.name!r}, which has ended all the same")
             raise
         if isinstance(end := task.result(), BaseException):
             raise end
@@ -122,6 +124,7 @@ class _Step:
         try:
             with self._cancellable(), journal.inside(call):
                 result = await complete(self._function())
+            await self._wait_for_forgotten()
             journal.store(call, result)
             answer = await _answer(call)
         except KeyboardInterrupt, GeneratorExit:
@@ -133,11 +136,20 @@ class _Step:
             if self._cancellation is None:
                 journal.keep_error(call, error)
             elif not journal.stopped.done():
-                self._give_cancellation(journal.errors.names_in(error), self._notes["because"])
-                journal.keep_error(call, self._cancellation, self._notes)
+                journal.keep_cancellation(call, self._cancellation, error, self._notes)
             raise
-        journal.note_progress()
+        journal.note_end(call)
         return answer
+
+    async def _wait_for_forgotten(self) -> None:
+        await asyncio.sleep(0)  # a task that the function has started makes its first call now
+        while self._call.has_calls:
+            forgotten = self._journal.forgotten_in(self._call)
+            for call in forgotten:
+                await asyncio.wrap_future(call.left)
+            await let_tasks_run()
+            if not forgotten:
+                return
 
     async def _await_cancellation(self, record: Record) -> None:
         call, journal = self._call, self._journal
@@ -149,20 +161,16 @@ class _Step:
                 async with asyncio.timeout(2 * record["cancelled"] + _CANCEL_SLACK_SECONDS):
                     await asyncio.wrap_future(journal.stopped)
         except asyncio.CancelledError:
-            self._give_cancellation(nested_in(record), str(record.get("because")))
+            if self._cancellation is not None:
+                journal.give(call, self._cancellation, record)
             raise
         finally:
             journal.release(held)
         if journal.stopped.done():
             raise journal.interrupt(call)
         error = journal.diverge(call, "was cancelled in an earlier run, but is not in this one")
-        journal.errors.give(error, [call.name, *nested_in(record)])  # so a retry of the dead job runs the step
+        journal.give(call, error, record)  # so a retry of the dead job runs the step
         raise error
-
-    def _give_cancellation(self, nested: list[str], because: str) -> None:
-        if self._cancellation is not None:
-            self._journal.errors.give(self._cancellation, names := [self._call.name, *nested])
-            self._journal.errors.blame(names, because)
 
     @contextlib.contextmanager
     def _cancellable(self) -> Iterator[None]:
@@ -178,14 +186,17 @@ class _Step:
 
 @contextlib.contextmanager
 def _watching(journal: Journal) -> Iterator[None]:
+    caller = {task} if (task := asyncio.current_task()) else set()
+    journal.groups.callers |= caller
     try:
         yield
-    except Parked:
-        quiet_if_parked()
+    except (Exception, Parked) as error:
+        journal.note_raised(error)
+        if isinstance(error, Parked):
+            quiet_if_parked()
         raise
-    except Exception:
-        journal.branches.watch_task()
-        raise
+    finally:
+        journal.groups.callers -= caller
 
 
 async def _waited(call: Call) -> CellAnswer:
@@ -193,10 +204,14 @@ async def _waited(call: Call) -> CellAnswer:
     try:
         answer = await journal.paced(_wait(call))
     except asyncio.CancelledError:
-        journal.abandon(call, asyncio.current_task())
+        journal.abandon(call)
         raise
     try:
         return journal.check(call, answer)
+    except Parked:
+        if not call.is_dropped:
+            await journal.groups.wait_for_siblings()
+        raise
     finally:
         journal.leave(call)
 
@@ -208,6 +223,4 @@ async def _answer(call: Call) -> CellAnswer:
 async def _wait(call: Call) -> Answer:
     answer = await asyncio.wrap_future(call.answer)
     await call.turns.wait_in_task(call.turn)
-    while (left := call.journal.grace_left(call)) > 0:
-        await asyncio.sleep(left)
     return answer

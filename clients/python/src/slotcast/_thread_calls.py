@@ -62,8 +62,8 @@ def _calling(journal: Journal, begin: Callable[..., Call], *args: object) -> Ite
     call = None
     try:
         yield (call := begin(*args))
-    except Exception as error:
-        journal.branches.watch_thread(error)
+    except BaseException as error:
+        journal.note_raised(error)
         raise
     finally:
         if call:
@@ -78,6 +78,8 @@ def _run(call: Call, function: Callable[[], object]) -> CellAnswer:
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError("an async step needs slotcast.aio.connect()")
+        if call.has_calls:
+            _wait_for_forgotten(call)
         journal.store(call, result)
         answer = _answer(call)
     except BaseException as error:
@@ -86,8 +88,15 @@ def _run(call: Call, function: Callable[[], object]) -> CellAnswer:
         _wait(call)
         journal.keep_error(call, error)
         raise
-    journal.note_progress()
+    journal.note_end(call)
     return answer
+
+
+def _wait_for_forgotten(step: Call) -> None:
+    for call in step.journal.forgotten_in(step):
+        call.left.result()
+    if step.branches.has_running_thread():
+        time.sleep(_LAST_CALL_SECONDS)
 
 
 def _answer(call: Call) -> CellAnswer:
@@ -97,6 +106,4 @@ def _answer(call: Call) -> CellAnswer:
 def _wait(call: Call) -> Answer:
     answer = call.answer.result()
     call.turns.wait_in_thread(call.turn)
-    while (left := call.journal.grace_left(call)) > 0:
-        time.sleep(left)
     return answer

@@ -36,7 +36,6 @@ class Turn:
     """The place of one call among those that have the same enclosing step."""
 
     began: int
-    began_at: float = field(default_factory=_clock.now)
     after: Turn | None = None
     previous: str | None = None
     """It is fixed when the call ends."""

@@ -8,7 +8,7 @@ import contextlib
 import functools
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from types import FrameType
 from typing import Any
@@ -42,26 +42,20 @@ class Branches:
         self._futures: dict[Future[Any], None] = {}
         self._threads: dict[threading.Thread, BaseException] = {}
 
-    def watch_task(self) -> None:
-        """The error may leave the current task, and go on to whatever awaits that."""
-        found: list[asyncio.Future[Any]] = [task] if (task := asyncio.current_task()) else []
-        for future in found:
-            self._tasks[future] = None
-            found += [each for each in _awaiting(future) if each not in found]
-
-    def watch_thread(self, error: BaseException) -> None:
-        frame: FrameType | None = sys._getframe()
-        while frame and frame.f_code.co_qualname != _RUNS_WORK_ITEM:
-            frame = frame.f_back
-        if not frame:
-            self._threads[threading.current_thread()] = error
-        elif type(future := getattr(frame.f_locals.get("self"), "future", None)) is Future:
-            future.__class__ = _WatchedFuture
-            self._futures[future] = None
+    def watch(self, error: BaseException) -> None:
+        """The error may leave the current branch, and go on to whatever awaits that."""
+        if isinstance(branch := current_branch(), threading.Thread):
+            self._threads[branch] = error
+        elif not isinstance(branch, Future):
+            self._tasks |= awaiting_all([branch])
+        elif type(branch) in (Future, _WatchedFuture):
+            branch.__class__ = _WatchedFuture
+            self._futures[branch] = None
 
     def has_running_thread(self) -> bool:
-        others = (each for each in self._threads.copy() if each is not threading.current_thread())
-        return any(each.is_alive() for each in others) or not all(each.done() for each in self._futures.copy())
+        own = current_branch()
+        has_thread = any(each.is_alive() for each in self._threads.copy() if each is not own)
+        return has_thread or not all(each.done() for each in self._futures.copy() if each is not own)
 
     def unseen(self) -> list[BaseException]:
         """Returns each error once, since it then counts as seen."""
@@ -73,6 +67,27 @@ class Branches:
                 errors.append(self._threads.pop(each))
         rest = (without_parked(each) for each in errors if each is not None)
         return [each for each in rest if each is not None and not isinstance(each, asyncio.CancelledError)]
+
+
+def current_branch() -> asyncio.Future[Any] | Future[Any] | threading.Thread:
+    """Returns the task, the future of a pool, or else the thread that is running."""
+    if asyncio._get_running_loop() and (task := asyncio.current_task()):
+        return task
+    frame: FrameType | None = sys._getframe()
+    while frame and frame.f_code.co_qualname != _RUNS_WORK_ITEM:
+        frame = frame.f_back
+    future = getattr(frame.f_locals.get("self"), "future", None) if frame else None
+    return future if isinstance(future, Future) else threading.current_thread()
+
+
+def awaiting_all(futures: Iterable[asyncio.Future[Any]]) -> dict[asyncio.Future[Any], None]:
+    """Returns these futures, and all that await them directly or through others."""
+    found, rest = dict[asyncio.Future[Any], None](), list(futures)
+    for future in rest:
+        if future not in found:
+            found[future] = None
+            rest += _awaiting(future)
+    return found
 
 
 def quiet_if_parked() -> None:

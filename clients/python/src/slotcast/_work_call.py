@@ -206,6 +206,9 @@ class WorkCall:
             size += frame.progress.add(token=token, value=self._progress[token]).ByteSize()
         if self.cells.unsent:
             self.cells.fill(frame, _FRAME_BYTES)
+        if self.cells.late:
+            frame.late.extend(self.cells.late)
+            self.cells.late.clear()
         return frame if frame.ListFields() else None
 
     async def _receive(self, frame: JobServiceWorkResponse) -> None:

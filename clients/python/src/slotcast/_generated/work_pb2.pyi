@@ -13,7 +13,7 @@ from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class JobServiceWorkRequest(_message.Message):
-    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started", "done", "cells")
+    __slots__ = ("open", "running", "progress", "outcomes", "drain", "started", "done", "cells", "late")
     OPEN_FIELD_NUMBER: _ClassVar[int]
     RUNNING_FIELD_NUMBER: _ClassVar[int]
     PROGRESS_FIELD_NUMBER: _ClassVar[int]
@@ -22,6 +22,7 @@ class JobServiceWorkRequest(_message.Message):
     STARTED_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
     CELLS_FIELD_NUMBER: _ClassVar[int]
+    LATE_FIELD_NUMBER: _ClassVar[int]
     open: WorkOpen
     running: _containers.RepeatedScalarFieldContainer[str]
     progress: _containers.RepeatedCompositeFieldContainer[JobProgress]
@@ -30,7 +31,8 @@ class JobServiceWorkRequest(_message.Message):
     started: _containers.RepeatedCompositeFieldContainer[JobStart]
     done: _containers.RepeatedCompositeFieldContainer[TokenSeries]
     cells: _containers.RepeatedCompositeFieldContainer[CellRequest]
-    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: _Optional[bool] = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellRequest, _Mapping]]] = ...) -> None: ...
+    late: _containers.RepeatedCompositeFieldContainer[LateBranch]
+    def __init__(self, open: _Optional[_Union[WorkOpen, _Mapping]] = ..., running: _Optional[_Iterable[str]] = ..., progress: _Optional[_Iterable[_Union[JobProgress, _Mapping]]] = ..., outcomes: _Optional[_Iterable[_Union[JobOutcome, _Mapping]]] = ..., drain: _Optional[bool] = ..., started: _Optional[_Iterable[_Union[JobStart, _Mapping]]] = ..., done: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellRequest, _Mapping]]] = ..., late: _Optional[_Iterable[_Union[LateBranch, _Mapping]]] = ...) -> None: ...
 
 class WorkOpen(_message.Message):
     __slots__ = ("queues", "group", "worker", "concurrency", "settings", "held", "resumes", "keys", "partitions", "relocates", "reports_starts", "takes_series", "takes_full_series", "takes_cells", "takes_step_errors")
@@ -213,6 +215,16 @@ class CaughtError(_message.Message):
     error: bytes
     previous: str
     def __init__(self, name: _Optional[str] = ..., error: _Optional[bytes] = ..., previous: _Optional[str] = ...) -> None: ...
+
+class LateBranch(_message.Message):
+    __slots__ = ("token", "cell", "after")
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    CELL_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    token: str
+    cell: str
+    after: _duration_pb2.Duration
+    def __init__(self, token: _Optional[str] = ..., cell: _Optional[str] = ..., after: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class SignalWait(_message.Message):
     __slots__ = ("timeout",)

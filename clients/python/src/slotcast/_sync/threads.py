@@ -7,7 +7,7 @@ import threading
 from collections import deque
 from collections.abc import Callable
 
-from .._attempt import HANDLER_THREAD, Attempt
+from .._attempt import Attempt
 from .._generated.work_pb2 import JobOutcome
 from .._handling import Runner, raised
 
@@ -37,7 +37,7 @@ class Threads(Runner):
             attempt.lost = threading.Event()
             if self._busy == self._count:
                 try:
-                    threading.Thread(target=self._serve, name=HANDLER_THREAD, daemon=True).start()
+                    threading.Thread(target=self._serve, name="slotcast-handler", daemon=True).start()
                 except RuntimeError as error:  # the system has no more threads
                     self.on_end(attempt, raised(error))
                     continue
