@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict'
 import { afterEach, test } from 'node:test'
 import { cellLimits } from '../../src/machine/stream/journal/cell-table.ts'
+import { ENDINGS } from '../../src/machine/stream/journal/format.ts'
 import { hashLimits } from '../../src/machine/stream/journal/journal.ts'
 import {
   RECALL_WORDS,
@@ -140,6 +141,11 @@ function play(random: Prng, seen: Set<string>): void {
         random.pick(['step', 'sleep', 'signal']),
         time(),
       ),
+    () => {
+      const own = [...attempt(), name()]
+      for (const ending of ['caught', random.pick(ENDINGS), random.pick(ENDINGS)])
+        run('XJOB', 'OPEN', 'q', 'w', ...own, ending, `${random.below(3)} 4 step${random.pick(['', '1'])}`)
+    },
     () => run('XJOB', 'CELL', 'q', 'w', ...attempt(), name(), name()),
     () => run('XJOB', 'PARK', 'q', 'w', ...attempt(), 2, name(), name()),
     () => run('XJOB', 'SIGNAL', 'q', ...job(), 'signal', random.below(2)),
@@ -167,6 +173,7 @@ function play(random: Prng, seen: Set<string>): void {
     const parked = [...(journals?.all() ?? [])].filter(({ awaited }) => awaited !== 0)
     assert.equal(journals?.parkedCount ?? 0, parked.length)
     if (parked.length > 0) seen.add('parked')
+    if (journals?.all().some(({ hasErrors }) => hasErrors)) seen.add('caught')
   }
   q.followers.compare()
   run('DEL', 'q')
@@ -184,5 +191,13 @@ test('journals stay sound under any commands', t => {
   const seen = new Set<string>()
   for (let run = 0; run < Number(SLOTCAST_JOURNAL_RUNS); run += 1)
     play(new Prng(`journals ${SLOTCAST_SEED} ${run}`), seen)
-  assert.deepEqual([...seen].sort(), ['accepted', 'failed', 'late', 'parked', 'retry', 'timeout'])
+  assert.deepEqual([...seen].sort(), [
+    'accepted',
+    'caught',
+    'failed',
+    'late',
+    'parked',
+    'retry',
+    'timeout',
+  ])
 })

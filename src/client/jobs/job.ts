@@ -251,9 +251,9 @@ export class RetryLater extends Error {
   /** How many milliseconds the job waits before it runs again. */
   readonly delayMs: number
 
-  /** Creates the error for a delay of `delayMs` milliseconds. */
-  constructor(delayMs: number) {
-    super(`retry in ${delayMs} ms`)
+  /** Creates the error for a delay of `delayMs` milliseconds. A step whose error is the `cause` runs again. */
+  constructor(delayMs: number, options?: ErrorOptions) {
+    super(`retry in ${delayMs} ms`, options)
     if (!(typeof delayMs === 'number' && delayMs >= 0 && delayMs <= limits.durationMsMax))
       throw new UsageError(`RetryLater takes 0 to ${limits.durationMsMax} ms, not ${delayMs}`)
     this.delayMs = Math.ceil(delayMs)

@@ -9,12 +9,12 @@ import { failureOf, propertyOf } from './thrown.ts'
 
 const LANGUAGE = 'typescript'
 const BYTES_MAX = 64 * 1024
-/** An error that is too large is recorded again with less of its depth, and shorter texts. */
+/** An error that is too large is recorded again with shorter texts and lists, and then with less of its depth. */
 const SIZES = [
-  { depth: 8, textLength: 32_000 },
-  { depth: 3, textLength: 4_000 },
-  { depth: 1, textLength: 200 },
-  { depth: 0, textLength: 200 },
+  { depth: 8, textLength: 32_000, items: 1_000 },
+  { depth: 8, textLength: 4_000, items: 20 },
+  { depth: 3, textLength: 1_000, items: 10 },
+  { depth: 1, textLength: 200, items: 0 },
 ] as const
 const VALUES_MAX = 4_000
 const CLASSES_MAX = 1_000
@@ -105,7 +105,7 @@ class Recorder {
 
   #recordObject(value: object, depth: number, isThrown: boolean): Recorded {
     if (Array.isArray(value))
-      return value.slice(0, VALUES_MAX).map(each => this.record(each, depth))
+      return value.slice(0, this.#size.items).map(each => this.record(each, depth))
     const isPlain = chainOf(Object.getPrototypeOf(value)).length === 0
     if (value instanceof Error || types.isNativeError(value) || (isThrown && !isPlain))
       return { error: this.#recordError(value, depth) }
@@ -167,8 +167,9 @@ function hasInstance(this: { readonly prototype: object }, value: unknown): bool
   const classes = restoredClasses.get(value as object)
   if (classes === undefined) return false
   const wanted = classNamesOf(this.prototype).join(' ')
-  if (classes === wanted) Object.setPrototypeOf(value, this.prototype)
-  return classes === wanted || classes.endsWith(` ${wanted}`)
+  if (classes !== wanted && !classes.endsWith(` ${wanted}`)) return false
+  Object.setPrototypeOf(value, this.prototype)
+  return true
 }
 
 function prototypeFor({ classes, isUnhooked }: RecordedError, isThrown: boolean): object {

@@ -48,6 +48,17 @@ export function errorsFault({ caught = [], rethrown = [] }: Errors): ErrorReply 
   return areNames && rethrown.every(isName) ? null : badName
 }
 
+/** A handler that has compensated and then throws an unrelated error may expect a retry of the step, and gets none. */
+export function warnOfKeptError({ attempt, stream }: HeldJob, { rethrown = [] }: Errors): void {
+  const uses = attempt.cells
+  const name = uses?.errors.keys().toArray().at(-1)
+  if (name === undefined || uses?.hasFailedStep || rethrown.length > 0) return
+  if (uses?.byName.values().some(({ isResult }) => isResult)) return
+  stream.link.warn(
+    `job ${attempt.entry} has run no step, and its next attempt gets the recorded error of ${JSON.stringify(name)} again. To retry that step, throw its error again, or make it the cause of yours`,
+  )
+}
+
 /** @param done gets the first error with which the shard has refused one for good, if any */
 export function storeErrors(
   { attempt, stream: { link, cells } }: HeldJob,

@@ -24,6 +24,7 @@ import {
   hasTriedNothing,
   outlastedBy,
   storeErrors,
+  warnOfKeptError,
 } from './caught-errors.ts'
 import { attemptOver, bytesOf, CellCall, type CellHost, type HeldJob } from './cell-call.ts'
 import {
@@ -96,9 +97,11 @@ export class CellCalls {
   /** Calls `finish` with what the outcome comes to, once its errors are stored. @returns false: there are none */
   delays(token: string, outcome: Outcome, finish: (outcome: Outcome) => void): boolean {
     const isFailure = outcome.kind === 'failed' || outcome.kind === 'rejected'
-    const held = isFailure || hasErrors(outcome) ? this.#host.heldJob(token) : undefined
+    const asksForRetry = isFailure || (outcome.kind === 'released' && outcome.delayMs > 0)
+    const held = asksForRetry || hasErrors(outcome) ? this.#host.heldJob(token) : undefined
     if (!held?.attempt.isLeased || this.#host.open.group !== WORKERS) return false
     const uses = held.attempt.cells
+    if (asksForRetry) warnOfKeptError(held, outcome)
     const errors = { ...outcome, outlasted: isFailure ? outlastedBy(uses, outcome) : [] }
     if (!hasErrors(errors)) return false
     const counted = outcome.kind === 'failed' && hasTriedNothing(uses, outcome) ? RELEASED : outcome
