@@ -144,7 +144,15 @@ function play(random: Prng, seen: Set<string>): void {
     () => {
       const own = [...attempt(), name()]
       for (const ending of ['caught', random.pick(ENDINGS), random.pick(ENDINGS)])
-        run('XJOB', 'OPEN', 'q', 'w', ...own, ending, `${random.below(3)} 4 step${random.pick(['', '1'])}`)
+        run(
+          'XJOB',
+          'OPEN',
+          'q',
+          'w',
+          ...own,
+          ending,
+          `${random.below(3)} 4 step${random.pick(['', '1'])}`,
+        )
     },
     () => run('XJOB', 'CELL', 'q', 'w', ...attempt(), name(), name()),
     () => run('XJOB', 'PARK', 'q', 'w', ...attempt(), 2, name(), name()),

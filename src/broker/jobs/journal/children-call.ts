@@ -18,6 +18,7 @@ import {
   childIdOf,
   MARK,
 } from '../../../machine/stream/journal/format.ts'
+import { hasHeldKey } from '../../../machine/stream/journal/held-keys.ts'
 import { addJobs, BATCH_JOBS_MAX, jobFault, type NewJob } from '../adding.ts'
 import { type Done, type JobCommands, onSuccess, type Word } from '../commands.ts'
 import { Layout } from '../layout.ts'
@@ -37,6 +38,9 @@ const LOST = 'its queue no longer has it'
 
 const listChanged = fail(
   'ERR the children differ from those of an earlier attempt, which has added them. Make their list in a step, so that it stays the same',
+)
+const ancestorsOrder = fail(
+  "ERR a child cannot have the order of an ancestor in that ancestor's queue, since each would wait for the other",
 )
 const ownOrder = fail(
   "ERR a child in its parent's queue cannot have the parent's order, since each would wait for the other",
@@ -126,6 +130,8 @@ export class ChildrenCall {
       const waitsForItself = queue === call.link.name && jobs.some(job => job.order === order)
       if (state !== 'empty' && state !== 'waiting') this.#conclude(cellIn(items))
       else if (state === 'empty' && order !== '' && waitsForItself) call.end(permanent(ownOrder))
+      else if (state === 'empty' && hasHeldKey(textIn(items[3]), queue, jobs))
+        call.end(permanent(ancestorsOrder))
       else this.#checkRights(() => this.#open())
     })
   }

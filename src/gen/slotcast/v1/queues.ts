@@ -110,7 +110,7 @@ export interface Finding {
   /**
    * One of `silent-consumer`, `poison-entry`, `unacknowledged`, `given-back`, `no-consumer`, `hung-handler`, `last-attempt`,
    * `missing-partitions`, `long-job`, `no-worker`, `hot-partition`, `growing-lag`, `dead-letters`, `paused`, `no-list`,
-   * `no-queue` and `held-limit`.
+   * `no-queue`, `held-limit` and `circle`.
    */
   cause: string;
   /** What is wrong. */

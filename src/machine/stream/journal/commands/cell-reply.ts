@@ -4,7 +4,8 @@
 //   state, nothing, queue, token, digest, marks, phase, tenant, link      for children
 //
 // The state `empty` says that there is no cell. For children the job's `order` then takes the place of the value, and
-// the number of the job's cells follows. The state `stored` stands alone: the step has the result that was sent.
+// the number of the job's cells follows, and then any held keys (held-keys.ts).
+// The state `stored` stands alone: the step has the result that was sent.
 //
 // From STEP_ERRORS_LEVEL on, CELL and OPEN add one item for a cell that is complete or lingers. It has when the cell was
 // complete, the number of the job's cells, `isOutlasted`, `lingerMs`, and any order. A step that has `failed` has its error.
@@ -17,6 +18,7 @@ import type { EntryFields } from '../../delivery/notes.ts'
 import { jobIdOf } from '../../jobs/format.ts'
 import { formatId, type StreamId } from '../../stream-id.ts'
 import { type Cell, type CellState, stateOf } from '../cell.ts'
+import { keysHeldBy } from '../held-keys.ts'
 import type { Journal } from '../journal.ts'
 import { linkText } from '../parent-link.ts'
 
@@ -28,8 +30,9 @@ export type ChildrenPhase = 'add' | 'retry' | 'look' | 'hold'
 
 export const STORED: Reply = array([text('stored')])
 
-export function emptyReply(order: string, cellCount: number): Reply {
-  return array([text('empty'), nameReply(order), integer(cellCount)])
+export function emptyReply(order: string, cellCount: number, heldKeys = ''): Reply {
+  const held = heldKeys === '' ? [] : [nameReply(heldKeys)]
+  return array([text('empty'), nameReply(order), integer(cellCount), ...held])
 }
 
 export function stateReply(state: CellState, value = ''): Reply {
@@ -49,7 +52,8 @@ export function cellReply(
   const phase: ChildrenPhase = isHeld ? 'hold' : isSealed ? 'look' : isReopened ? 'retry' : 'add'
   const index = partitionOfKey(journal.queue)?.index ?? null
   const id = parent === null ? '' : jobIdOf(parent) || entryIn(index, formatId(parent.id))
-  const link = linkText({ key: journal.queue, journal: journal.text, cell: hash, round, id })
+  const [key, heldKeys] = [journal.queue, keysHeldBy(journal.state, journal.queue, parent)]
+  const link = linkText({ key, journal: journal.text, cell: hash, round, id, heldKeys })
   return array([
     text(isHeld ? 'waiting' : stateOf(cell)),
     ...['', queue, token].map(each => nameReply(each)),

@@ -57,6 +57,7 @@ import {
   type Ending,
   MARK,
 } from '../format.ts'
+import { keysHeldBy } from '../held-keys.ts'
 import { isBeingRestored, Journal, journalsOf } from '../journal.ts'
 import { inQueue, JOURNAL_BYTES } from '../journals.ts'
 import { park, wake } from '../parking.ts'
@@ -273,7 +274,10 @@ function absence(
   if (record?.location === 'done' && equalIds(record.entryId, entryId)) return isReplayed
   const order = entry !== null && kind === 'children' ? findValue(entry, JOB_FIELDS.order) : -1
   const value = entry === null || order < 0 ? '' : wordAt(entry, order)
-  return Journal.refusalOf(state, key, journal) ?? emptyReply(value, journal?.row.cellCount ?? 0)
+  const held = keysHeldBy(state, key, kind === 'children' ? entry : null)
+  return (
+    Journal.refusalOf(state, key, journal) ?? emptyReply(value, journal?.row.cellCount ?? 0, held)
+  )
 }
 
 function openCell(step: DeliveryStep, job: Opened, known: Journal | null): Reply {
