@@ -56,7 +56,7 @@ class TableScenario extends ExtentScenario {
 
   take(count: number): string[] {
     const reply = this.do(`XREADGROUP GROUP workers w COUNT ${count} STREAMS ${Q} >`)
-    return JSON.stringify(reply).match(/\d{13}-\d+/g) ?? []
+    return JSON.stringify(reply).match(/\d{13}-\d+(?=",\[)/g) ?? []
   }
 
   stateOf(id: string): unknown {
