@@ -1,6 +1,6 @@
 // Reads and redrives the dead letters of a queue, over all its partitions.
 
-import { SHARED_QUEUES_LEVEL } from '../../base/level.ts'
+import { NAMESAKES_LEVEL, SHARED_QUEUES_LEVEL } from '../../base/level.ts'
 import { entryIn, splitEntry } from '../../base/partitions.ts'
 import { JobServiceService as service } from '../../gen/slotcast/v1/job_service.ts'
 import { checkWhole } from '../arguments.ts'
@@ -110,14 +110,15 @@ export async function redrive(
   }
   // Older nodes know no pages, so each stream returns as many jobs as were dead in it.
   const hasPages = await host.version.has(SHARED_QUEUES_LEVEL, call)
+  const further = host.version.isKnown(NAMESAKES_LEVEL) ? ['WITHSUPERSEDED'] : []
   await inEachStream(host, queue, group, call, async (key, index) => {
     if (!hasPages) done += await host.client.groups.redrive(key, group, { ...call, count: left() })
     // A command has a mark, which carries it through a failover. A call of JobService would end in doubt.
     else if (index === null)
       await inPages(async (token, most) => {
         const words = ['XGROUP', 'REDRIVE', key, group, 'COUNT', most, 'CURSOR', token || '0']
-        const reply = (await host.client.execute(words, call)) as [string, number, number?]
-        const [next, moved, stayed = 0] = reply
+        const reply = await host.client.execute([...words, ...further], call)
+        const [next, moved, stayed = 0] = reply as [string, number, number?]
         return { count: moved, superseded: stayed, nextPageToken: next === '0' ? '' : next }
       })
     else if (index === 0)

@@ -31,6 +31,7 @@ const JOB = {
   series: 0x52,
   first: 0x58,
   tenant: 0x62,
+  idempotencyKey: 0x6a,
 } as const
 // Numbers of the fields of JobServiceWorkRequest, TokenSeries and JobOutcome.
 const REQUEST = { outcomes: 4, done: 7 } as const
@@ -118,6 +119,7 @@ function readJob(
     else if (tag === JOB.series) packed = new PackedEntries(reader)
     else if (tag === JOB.first) job.first = reader.varint()
     else if (tag === JOB.tenant) job.tenant = reader.text()
+    else if (tag === JOB.idempotencyKey) job.idempotencyKey = reader.text()
     else reader.skip(tag)
   }
   reader.close(outer)
