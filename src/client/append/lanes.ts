@@ -5,7 +5,7 @@
 
 import { performance } from 'node:perf_hooks'
 import { isAscii } from '../../base/ascii.ts'
-import { TABLE_LEVEL } from '../../base/level.ts'
+import { LEVELS, TABLE_LEVEL } from '../../base/level.ts'
 import { wrongAppend } from '../arguments.ts'
 import { AbortedError, ClosedError, ReplyError, type SlotcastError } from '../errors.ts'
 import { Call, NO_SLOT, unproven, type Word } from '../session/call.ts'
@@ -104,9 +104,9 @@ export class Lanes implements Appender {
     return false
   }
 
-  /** Whether a node can still tell a version that changes how appends are sent. */
+  /** Whether a node can still tell a higher version that this library knows. */
   get needsVersion(): boolean {
-    return this.clusterVersion < TABLE_LEVEL
+    return this.clusterVersion < LEVELS.max
   }
 
   get hasTable(): boolean {
