@@ -115,6 +115,8 @@ import { createInterface } from 'node:readline'
 import { until } from '../../support/until.ts'
 
 const WAIT_MS_MAX = 30_000
+/** The programs that have the item `detach`. */
+export const CAN_DETACH = ['typescript', 'python-asyncio']
 
 export class JobProgram {
   readonly name: string

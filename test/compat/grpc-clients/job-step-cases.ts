@@ -12,10 +12,11 @@ const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01'
 const VALUES = [{ to: 'Zoë 🎉 <a&b>', tags: ['"', '\n\0'], n: -1.5, none: null }, 0, false, '', []]
 const WAITING_CHILD = { data: { plan: [{ waitFor: 'go' }] } }
 
-const addPlan = (program, queue, id, plan, { data = {}, ...options } = {}) =>
+export const addPlan = (program, queue, id, plan, { data = {}, ...options } = {}) =>
   program.add(queue, { plan, ...data }, { id, keepResult: true, ...options })
-const resultOf = (program, queue, id, tenant?) => program.ask('wait', queue, { id, tenant, waitMs })
-const dies = (program, queue, id, message) =>
+export const resultOf = (program, queue, id, tenant?) =>
+  program.ask('wait', queue, { id, tenant, waitMs })
+export const dies = (program, queue, id, message) =>
   assert.rejects(resultOf(program, queue, id), { why: 'dead', message })
 const ranIn = (program, queue) => program.told('ran', queue).map(({ name }) => name)
 const countsOf = async (program, queue) => (await program.ask('describe', queue)).counts
@@ -23,7 +24,7 @@ const statesOf = ({ outcomes }) => outcomes.map(({ state }) => state)
 const childOf = ({ cells }, index) => `${cells.at(-1).children.idPrefix}${index}`
 
 /** @returns the status of the job, once it waits for the cell `name` */
-async function parked(program, queue, id, name, tenant?) {
+export async function parked(program, queue, id, name, tenant?) {
   let job = null
   await soon(`${id} of ${queue} waits for ${name}`, async () => {
     job = await program.ask('get', queue, { id, tenant })
