@@ -1,6 +1,6 @@
 // A queue on one machine at the version of tables, whose followers must stay equal.
 
-import { TABLE_LEVEL } from '../../../src/base/level.ts'
+import { LEVELS } from '../../../src/base/level.ts'
 import { Prng } from '../../sim/prng.ts'
 import { deliveredOf, mapOf } from './answers.ts'
 import { Followers } from './followers.ts'
@@ -13,7 +13,7 @@ export class TableQueue extends Leader {
 
   constructor(seed = 'table', cutChance = 0.05) {
     super()
-    this.level = TABLE_LEVEL
+    this.level = LEVELS.max
     this.followers = new Followers(this, new Prng(seed), cutChance)
     this.onEntry = (entry, outcomes) => this.followers.follow(entry, outcomes)
     this.run('XGROUP CREATE q workers 0 MKSTREAM')

@@ -1,7 +1,7 @@
 // The queue `q` on one machine at the version of tenants.
 
 import assert from 'node:assert/strict'
-import { TENANTS_LEVEL } from '../../../src/base/level.ts'
+import { LEVELS } from '../../../src/base/level.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { unfoldRuns } from '../../../src/machine/stream/commands/reply-runs.ts'
 import { type Answer, deliveredOf, type Entry, itemsOf, mapOf } from './answers.ts'
@@ -12,7 +12,7 @@ const BATCH = 1_000
 export class TenantQueue extends Leader {
   constructor() {
     super()
-    this.level = TENANTS_LEVEL
+    this.level = LEVELS.max
   }
 
   must(line: string): Answer {

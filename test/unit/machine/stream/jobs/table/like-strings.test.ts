@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { inspect } from 'node:util'
 import { REMEMBER_DEFAULT } from '../../../../../../src/machine/stream/jobs/format.ts'
 import { Prng } from '../../../../../sim/prng.ts'
 import { deliveredOf } from '../../../../../support/delivery/answers.ts'
@@ -10,12 +11,20 @@ import { useSmallTables } from '../../../../../support/small-tables.ts'
 
 const PERIODS = [1_000, 1_000, 20_000, 30 * DAY, REMEMBER_DEFAULT]
 
+/** Each stream draws the source of its jobs' origins by chance. */
+const sourceless = reply =>
+  inspect(reply, { depth: null, maxArrayLength: null }).replaceAll(/\b[\da-f]{16}\./g, '')
+
 function play(seed, stringShare) {
   const random = new Prng(seed)
   const [strings, table] = [new TableQueue(seed, 0), new TableQueue(seed, 0.01)]
   const both = (line, word = '') => {
     const expected = strings.run(line.replace('TABLE', ''))
-    assert.deepEqual(table.run(line.replace('TABLE', word)), expected, `${seed}: ${line}`)
+    assert.deepEqual(
+      sourceless(table.run(line.replace('TABLE', word))),
+      sourceless(expected),
+      `${seed}: ${line}`,
+    )
     return expected
   }
   const running = []
