@@ -24,6 +24,22 @@ function ctlOf(cluster: LocalCluster) {
 const offered = (text: string, what: string): string =>
   new RegExp(`^${what}: slotcast ctl (.*)$`, 'm').exec(text)?.[1] ?? assert.fail(text)
 
+async function checkParkedFilter(api: ApiClient, ctl: ReturnType<typeof ctlOf>): Promise<void> {
+  const params = { key: 'imports' }
+  const isParked = async (parked: boolean) =>
+    (await api.ask('listJobs', { params, query: { state: 'delayed', parked } })).jobs.length
+  assert.deepEqual([await isParked(true), await isParked(false)], [1, 0])
+  const removal = { params, body: { state: 'delayed', filter: {} } } as const
+  assert.equal((await api.ask('removeMatchingJobs', removal)).removed, 0)
+  const [parked, others, removed] = await Promise.all([
+    ctl('jobs imports delayed --parked'),
+    ctl('jobs imports delayed --no-parked'),
+    ctl('remove-jobs imports delayed --yes'),
+  ])
+  assert.deepEqual([parked.includes('i-7'), others.includes('i-7')], [true, false])
+  assert.equal(removed, 'Removed 0 jobs.\n')
+}
+
 test('operators follow a family both ways, and signal its parent', { timeout: 120_000 }, () =>
   LocalCluster.run({ nodes: 1 }, async cluster => {
     const api = new ApiClient(cluster.httpPort(1), null)
@@ -73,18 +89,7 @@ test('operators follow a family both ways, and signal its parent', { timeout: 12
     assert.match(dead, /^[^\n]*\n.*:1 .* i-7 in imports .*bad row.*\n$/)
     assert.equal(offered(childShown, 'Its parent'), 'job imports i-7 --tenant acme')
 
-    const isParked = async (parked: boolean) =>
-      (await api.ask('listJobs', { params, query: { state: 'delayed', parked } })).jobs.length
-    assert.deepEqual([await isParked(true), await isParked(false)], [1, 0])
-    const removal = { params, body: { state: 'delayed', filter: {} } } as const
-    assert.equal((await api.ask('removeMatchingJobs', removal)).removed, 0)
-    const [parked, others, removed] = await Promise.all([
-      ctl('jobs imports delayed --parked'),
-      ctl('jobs imports delayed --no-parked'),
-      ctl('remove-jobs imports delayed --yes'),
-    ])
-    assert.deepEqual([parked.includes('i-7'), others.includes('i-7')], [true, false])
-    assert.equal(removed, 'Removed 0 jobs.\n')
+    await checkParkedFilter(api, ctl)
 
     const send = offered(shown, 'To send approval')
     assert.equal(await ctl(send), 'The job has the signal.\n')

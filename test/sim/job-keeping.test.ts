@@ -29,7 +29,8 @@ for (const partitions of [undefined, 4])
       site.reaches(id, 'parked')
     }
     site.start('reminder', null, { delayMs: DAY_MS })
-    const listed = filter => site.call('list', { listed: 'delayed', filter }).jobs.map(job => job.id)
+    const listed = filter =>
+      site.call('list', { listed: 'delayed', filter }).jobs.map(job => job.id)
     const change = (action, filter) =>
       site.call('changeMatching', { action, state: 'delayed', filter }).count
     assert.deepEqual([listed({}).length, listed({ parked: false })], [3, ['reminder']])

@@ -27,6 +27,7 @@ import { NO_RETENTION } from '../delivery/stream-delivery.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { parseId } from '../id-text.ts'
+import { ownLengthOf } from '../jobs/own-counts.ts'
 import { isSkipped } from '../lineage.ts'
 import { Stream } from '../stream.ts'
 import { compareIds, type Half, type StreamId } from '../stream-id.ts'
@@ -71,11 +72,13 @@ function groupSettings(
   const { filterField, filterPattern, rateCount, rateMs } = settings
   const pausedUntil = group.management?.pausedUntil ?? 0
   const figures = figuresOf(state, key, name, group, now)
+  const deadKey = deadLetterKeyOf(key, name, group)
+  const dead = deadKey === null ? null : state.inspect(deadKey)
   return mapOf({
     lease: integer(settings.lease),
     maxdeliveries: integer(settings.maxDeliveries),
     backoff: array([integer(settings.backoffMin), integer(settings.backoffMax)]),
-    deadletter: nameOrNull(deadLetterKeyOf(key, name, group)),
+    deadletter: nameOrNull(deadKey),
     orderby: nameOrNull(settings.orderBy),
     filter: filterField === '' ? NULL : array([nameReply(filterField), nameReply(filterPattern)]),
     maxinflight: integer(settings.maxInFlight),
@@ -88,7 +91,7 @@ function groupSettings(
     waiting: integer(figures.waiting),
     leased: integer(figures.leased),
     held: integer(figures.held),
-    dead: integer(figures.dead),
+    dead: integer(figures.dead && ownLengthOf(state, key, dead?.type === 'stream' ? dead : null)),
     'oldest-ms': integer(oldestAgeOf({ stream, group }, now, stream.idAfter(group.lastId))),
     'next-ms': timeReply(groupChangesAt(group, now, electedAt), now),
     paused: flag(pausedUntil > now),

@@ -4,7 +4,6 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import type { Group } from '../groups/group.ts'
 import { lagOf } from '../groups/lag.ts'
-import { ownLengthOf } from '../jobs/own-counts.ts'
 import { journalsIn, oldestIn } from '../journal/ages.ts'
 import type { InGroup } from '../journal/attempts.ts'
 import { type IdRange, skipsWithin } from '../lineage.ts'
@@ -91,6 +90,6 @@ export function figuresOf(
     waiting: group.releasedCount - (ready - readyInLanes),
     leased: group.leasedCount,
     held: group.passedCount - readyInLanes,
-    dead: ownLengthOf(state, key, dead?.type === 'stream' ? dead : null),
+    dead: dead?.type === 'stream' ? dead.length : 0,
   }
 }
