@@ -13,7 +13,7 @@ import { groupPath, pathWith, route } from '../../state/route.ts'
 import { useStore } from '../../state/store.ts'
 import { shortName } from '../../text/bytes.ts'
 import { count, counted } from '../../text/format.ts'
-import { parametersOf, runSteps, useFilter } from './filter.tsx'
+import { parametersOf, runSteps, type Step, useFilter } from './filter.tsx'
 import { JobList } from './list.tsx'
 
 function deadByGroup({ counts, deadOfGroups }: JobQueue): Map<string, number> {
