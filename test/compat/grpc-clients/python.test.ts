@@ -19,6 +19,7 @@ const APPLICATIONS = [directory('fastapi'), directory('django')]
 const WITH_PROCESSES = ['forks', 'guest', 'outbox', 'process', 'testing'].map(
   name => `tests/test_${name}.py`,
 )
+const OF_STEPS = ['tests/test_branches.py', 'tests/test_steps.py']
 const options = { timeout: 360_000, skip: python.missing() }
 
 async function run(args: readonly string[], variables: object = {}): Promise<void> {
@@ -61,12 +62,15 @@ describe('the Python client', { concurrency: true }, () => {
     await LocalCluster.run({}, async cluster => {
       const addresses = cluster.nodes.map(({ number }) => cluster.grpcAddress(number)).join(',')
       // Each part has a time limit of its own.
-      for (const part of variants([WITH_PROCESSES.map(file => `--ignore=${file}`), WITH_PROCESSES]))
-        await run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider', ...part], {
+      const pytest = (part: readonly string[]) =>
+        run(['-m', 'pytest', '--quiet', '-p', 'no:cacheprovider', ...part], {
           CLUSTER_ADDRESSES: addresses,
           DATABASE_URL: database.url,
           SLOTCAST_BIN: join(PACKAGE, '../../bin/slotcast'),
         })
+      const rest = [...WITH_PROCESSES, ...OF_STEPS].map(file => `--ignore=${file}`)
+      for (const parts of variants([[rest, OF_STEPS], [WITH_PROCESSES]]))
+        await Promise.all(parts.map(pytest))
     })
   })
 })
