@@ -295,7 +295,7 @@ test('each mistake is a permanent error that names its cause', () => {
   assert.match(site.reaches('further', 'dead', { group: 'audit' }).error, /only the group workers/)
 })
 
-test('the replay of a job that was done runs none of its steps', () => {
+test('the replay of a job that was done runs its steps again', () => {
   const site = new HandlerSite('replay')
   site.call('configure', { settings: { keepFinished: 100 } })
   let runs = 0
@@ -306,8 +306,8 @@ test('the replay of a job that was done runs none of its steps', () => {
   site.resultOf('a')
   site.call('seek', { group: 'workers', time: 0 })
   site.pass(500)
-  assert.match(site.call('list', { listed: 'dead' }).jobs[0].error, /seek has replayed/)
-  assert.equal(runs, 1)
+  assert.deepEqual(site.call('list', { listed: 'dead' }).jobs, [])
+  assert.equal(runs, 2)
 })
 
 test('the journals of jobs that a trim or DEL has removed are freed, behind one that stays', () => {

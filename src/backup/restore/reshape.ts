@@ -4,7 +4,7 @@
 // The result depends only on the backup, the count and the level, so another attempt makes the same keys.
 
 import { getOrMake } from '../../base/get-or-make.ts'
-import type { Level } from '../../base/level.ts'
+import { JOB_KEYS_LEVEL, type Level } from '../../base/level.ts'
 import { limits } from '../../base/limits.ts'
 import { partitionKeysOf, partitionOfKey, settingsKeyOf } from '../../base/partitions.ts'
 import { slotOfKey } from '../../base/slot.ts'
@@ -173,7 +173,8 @@ class Reshaping {
   #moveBacklog({ suffix, record }: Source): PastKey[] {
     const tenant = backlogNameOf(record.key)?.tenant
     if (tenant === undefined) return []
-    const value = underOtherKey(record.value as Stream, record.key)
+    const backlog = record.value as Stream
+    const value = this.#level < JOB_KEYS_LEVEL ? backlog : underOtherKey(backlog, record.key)
     const key = this.#keyOf(this.#indexOf(tenant), suffix as string, record, value)
     return [{ ...key, backlog: { queue: key.parent as string, tenant, hasQueue: true } }]
   }
