@@ -62,20 +62,24 @@ func (a *attempt) run() {
 	err, isUnreadable := errExited, true
 	defer func() { a.finish(outcome) }()
 	defer func() {
-		parked := a.closeJournal()
+		end := a.closeJournal(err)
+		if end.failure != nil && !wraps(err, end.failure) {
+			err = end.failure
+		}
 		switch {
 		case a.ctx.Err() != nil:
 			outcome = released(0) // the handler may have returned early because of that, with the work undone
-		case parked != nil:
-			outcome = &pb.JobOutcome{Outcome: &pb.JobOutcome_Parked{Parked: &pb.ParkedJob{Cells: parked}}}
+		case end.parked != nil:
+			outcome = &pb.JobOutcome{Outcome: &pb.JobOutcome_Parked{Parked: end.parked}}
 		case err == nil:
 			outcome = cmp.Or(a.done.Load(), plainDone)
 		case isUnreadable:
 			outcome = outcomeOf(Unrecoverable(err))
 		default:
 			outcome = outcomeOf(err)
+			outcome.Rethrown = end.rethrown
 		}
-		if err != nil && parked == nil {
+		if err != nil && end.parked == nil {
 			a.report(err, isUnreadable)
 		}
 	}()

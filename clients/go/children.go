@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"slotcast/internal/pb"
@@ -84,8 +85,8 @@ func (e *ChildrenFailedError) Error() string { return e.Message }
 
 // Children adds one child job to the queue for each item, and returns [ErrParked] until all children have ended. The
 // handler then runs again, and Children returns the children's results in the order of the items. The children are
-// added only once, so the items must be the same in every attempt. With struct{} as R, the results are ignored. The
-// options may be nil.
+// added only once, so the job fails if the items differ in a later run, as the keys of a map do. With struct{} as R,
+// the results are ignored. The options may be nil.
 //
 // If some children have failed, the error wraps a [*ChildrenFailedError]. Children then still returns the results of
 // those that are done.
@@ -98,7 +99,7 @@ func Children[R, T, C any](
 	if err != nil {
 		return nil, err
 	}
-	defer call.End()
+	defer call.end()
 	if queue == nil || !utf8.ValidString(queue.name) {
 		return nil, Unrecoverable(invalid("the queue of the children %q is nil, or its name is not UTF-8", name))
 	}
@@ -108,6 +109,9 @@ func Children[R, T, C any](
 	}
 	o := orZero(options)
 	children := &pb.NewChildren{Queue: queue.name, Timeout: wireTimeout(o.WaitTimeout), Partitions: ifSet(queue.declared())}
+	if queue.options.RememberIDs != 0 {
+		children.Remember = durationpb.New(time.Duration(rememberWord(queue.options.RememberIDs)) * time.Millisecond)
+	}
 	trace := job.attempt.traceFields()
 	for i, item := range items {
 		child, err := queue.childOf(ctx, item, o.of(i))
@@ -124,7 +128,11 @@ func Children[R, T, C any](
 	if err != nil {
 		return nil, err
 	}
-	return resultsOf[R](answer.GetChildren(), name)
+	results, err := resultsOf[R](answer.GetChildren(), name)
+	if answer.GetChildren().GetFailure() != "" {
+		call.keep(&stepError{err: err, pending: &pb.CaughtError{Name: name}})
+	}
+	return results, err
 }
 
 // traceFields takes nil, since a job in a unit test has no attempt.

@@ -76,7 +76,8 @@ func FailureOf(err error) *Failure {
 		return nil
 	}
 	all := slices.DeleteFunc(slices.Collect(within(err, causesOf)), func(each error) bool {
-		return isDataError(each) || reflect.TypeOf(each).String() == "slotcast.unrecoverable"
+		_, isStandIn := each.(*recordedError)
+		return isStandIn || isDataError(each) || reflect.TypeOf(each).String() == "slotcast.unrecoverable"
 	})
 	f := &Failure{Truncated: len(all) > 1+causesMax}
 	if f.Truncated {

@@ -176,7 +176,7 @@ func find(err error, matches func(error) bool) error {
 }
 
 func wraps(err, target error) bool {
-	return find(err, func(each error) bool { return each == target }) != nil
+	return find(err, func(each error) bool { return isSame(each, target) }) != nil
 }
 
 func released(delay time.Duration) *pb.JobOutcome {
@@ -195,10 +195,10 @@ func outcomeOf(err error) *pb.JobOutcome {
 
 // reasonOf adds the error's type to a text of one word, unless that type says nothing either.
 func reasonOf(err error) string {
-	if marked, ok := err.(unrecoverable); ok {
+	if marked, ok := original(err).(unrecoverable); ok {
 		err = marked.error
 	}
-	text, kind := shorten(format("%v", err)), fmt.Sprintf("%T", err)
+	text, kind := shorten(format("%v", err)), fmt.Sprintf("%T", original(err))
 	switch {
 	case text == "":
 		return shorten(kind)

@@ -15,6 +15,8 @@ const (
 	redrivePageCount, redriveCommandCount = 1000, 100
 	// One XGROUP REDRIVE searches at least this many dead letters of 16 KiB.
 	redriveSearched = 1000
+	// XGROUP REDRIVE counts superseded jobs from this cluster version on.
+	supersededVersion = 17
 )
 
 // Redrive retries all dead jobs of the queue, and returns their number. It does not retry those that die again
@@ -77,7 +79,11 @@ func (g *Group[T]) redrivePage(
 		request := &pb.JobServiceRedriveRequest{Queue: g.queue.name, Group: g.name, Count: uint32(most), PageToken: &token}
 		return page, g.queue.call(ctx, "Redrive", request, page)
 	}
-	reply, err := g.queue.client.write(ctx, "XGROUP", "REDRIVE", g.queue.name, g.name, "COUNT", most, "CURSOR", cmp.Or(token, "0"))
+	command := []any{"XGROUP", "REDRIVE", g.queue.name, g.name, "COUNT", most, "CURSOR", cmp.Or(token, "0")}
+	if g.queue.client.cluster.version.isAtLeast(supersededVersion) {
+		command = append(command, "WITHSUPERSEDED")
+	}
+	reply, err := g.queue.client.write(ctx, command...)
 	parts := as[[]any](reply)
 	if len(parts) < 2 {
 		return page, err

@@ -47,11 +47,13 @@ func (p *played) asked() []*pb.CellRequest {
 
 func (p *played) answer(request *pb.CellRequest, answer *pb.CellAnswer) {
 	given := &pb.CellAnswer{Token: request.Token, Call: request.Call, Answer: answer.Answer}
+	given.Permanent, given.EndsAttempt = answer.Permanent, answer.EndsAttempt
 	p.take(&pb.JobServiceWorkResponse{ServesCells: true, Cells: []*pb.CellAnswer{given}}, nil)
+	time.Sleep(firstPause)
 	synctest.Wait()
 }
 
-func TestAJobParksHoweverItsHandlerEnds(t *testing.T) {
+func TestAJobParksWhateverElseItsHandlerEndsWith(t *testing.T) {
 	for _, end := range []func() error{
 		func() error { return nil },
 		func() error { return Unrecoverable(errors.New("no")) },
@@ -79,7 +81,7 @@ func TestAJobParksHoweverItsHandlerEnds(t *testing.T) {
 	}
 }
 
-func TestAnOutcomeWaitsForStepsAndRequestsThatTheHandlerHasLeft(t *testing.T) {
+func TestAnOutcomeWaitsForTheStepsThatTheHandlerHasLeftButNotForItsWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release, left := make(chan error), make(chan Job[int], 1)
 		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error {
@@ -92,15 +94,13 @@ func TestAnOutcomeWaitsForStepsAndRequestsThatTheHandlerHasLeft(t *testing.T) {
 		})
 		p.answer(p.asked()[0], isEmpty)
 		time.Sleep(time.Minute)
-		nap := p.asked()[0]
+		equal(t, []any{len(p.asked()), p.job.outcome == nil}, []any{0, true})
 		release <- nil
 		result := p.asked()[0]
 		equal(t, []any{result.Name, result.Call, result.Token}, []any{"slow", uint32(1), "a7z"})
 		p.answer(result, &pb.CellAnswer{Answer: &pb.CellAnswer_Value{}})
-		equal(t, p.job.outcome, nil)
-		p.answer(nap, parks)
-		equal(t, p.job.outcome.GetParked().GetCells(), []string{"nap"})
-		is(t, (<-left).Sleep(t.Context(), "after", 0), ErrParked)
+		equal(t, p.failures, []error{context.DeadlineExceeded})
+		is(t, (<-left).Sleep(t.Context(), "after", 0), errHandlerEnded)
 	})
 }
 
@@ -130,7 +130,13 @@ func TestAStepParksWithACallInsideItEvenIfItsFunctionDropsTheError(t *testing.T)
 		p.answer(p.asked()[0], isEmpty)
 		p.answer(p.asked()[0], parks)
 		time.Sleep(time.Hour)
-		equal(t, len(p.asked()), 0)
+		for range 2 {
+			for _, request := range p.asked() {
+				equal(t, request.Failed, true)
+				p.answer(request, isEmpty)
+			}
+		}
+		equal(t, p.job.outcome.GetParked().GetCaught(), nil)
 		equal(t, []error{inner, late}, []error{ErrParked, ErrParked})
 		equal(t, p.job.outcome.GetParked().GetCells(), []string{"nap"})
 	})
@@ -230,6 +236,7 @@ func TestALargeRequestHasAFrameOfItsOwn(t *testing.T) {
 				go job.Sleep(ctx, strings.Repeat("x", size), 1)
 				time.Sleep(time.Second)
 			}
+			<-ctx.Done()
 			return nil
 		})
 		time.Sleep(time.Minute)

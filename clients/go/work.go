@@ -210,7 +210,7 @@ func (o WorkOptions) open() (*pb.WorkOpen, error) {
 	}
 	return &pb.WorkOpen{
 		Group: o.Group, Concurrency: uint32(min(o.Concurrency, concurrencyMax)), Settings: settings.wire(),
-		ReportsStarts: true, TakesSeries: true, TakesFullSeries: true, TakesCells: true,
+		ReportsStarts: true, TakesSeries: true, TakesFullSeries: true, TakesCells: true, TakesStepErrors: true,
 	}, nil
 }
 

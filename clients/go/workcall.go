@@ -172,13 +172,13 @@ func (w *worker) send(ctx context.Context, call stream, open *pb.WorkOpen) {
 func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	frame, size := &pb.JobServiceWorkRequest{}, 0
+	frame, size := &pb.JobServiceWorkRequest{Late: w.late}, 0
 	for _, a := range w.starts {
 		if !a.fitsDone() {
 			frame.Started = append(frame.Started, &pb.JobStart{Token: w.held.tokenOf(a), Elapsed: durationpb.New(a.elapsed())})
 		}
 	}
-	w.starts = nil
+	w.starts, w.late = nil, nil
 	addProgress := func(token string) {
 		if value, ok := w.progress[token]; ok {
 			frame.Progress, size = append(frame.Progress, &pb.JobProgress{Token: token, Value: value}), size+len(token)+len(value)
@@ -199,7 +199,9 @@ func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
 			done, size = append(done, a), size+len(a.leased.Token)
 			continue
 		}
-		outcome := &pb.JobOutcome{Token: w.held.tokenOf(a), Outcome: a.outcome.Outcome, Failure: a.outcome.Failure}
+		outcome := &pb.JobOutcome{
+			Token: w.held.tokenOf(a), Outcome: a.outcome.Outcome, Failure: a.outcome.Failure, Rethrown: a.outcome.Rethrown,
+		}
 		addProgress(outcome.Token) // the node ignores progress that follows the outcome
 		frame.Outcomes, size = append(frame.Outcomes, outcome), size+proto.Size(outcome)
 	}

@@ -49,6 +49,7 @@ type worker struct {
 	progress map[string][]byte
 	pinged   bool
 	asking   []*cellRequest
+	late     []*pb.LateBranch
 	// The first frame of the present call tells whether its node serves cells.
 	hasAnswered, servesCells bool
 }

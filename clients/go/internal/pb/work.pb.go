@@ -43,7 +43,9 @@ type JobServiceWorkRequest struct {
 	// A short form of `outcomes` for jobs of a series that are `done`.
 	Done []*TokenSeries `protobuf:"bytes,7,rep,name=done,proto3" json:"done,omitempty"`
 	// Requests of running handlers. A new call repeats those that have no whole answer yet.
-	Cells         []*CellRequest `protobuf:"bytes,8,rep,name=cells,proto3" json:"cells,omitempty"`
+	Cells []*CellRequest `protobuf:"bytes,8,rep,name=cells,proto3" json:"cells,omitempty"`
+	// Branches that were still busy when their job parked. They may come after the job's outcome, and get no answer.
+	Late          []*LateBranch `protobuf:"bytes,9,rep,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -130,6 +132,13 @@ func (x *JobServiceWorkRequest) GetDone() []*TokenSeries {
 func (x *JobServiceWorkRequest) GetCells() []*CellRequest {
 	if x != nil {
 		return x.Cells
+	}
+	return nil
+}
+
+func (x *JobServiceWorkRequest) GetLate() []*LateBranch {
+	if x != nil {
+		return x.Late
 	}
 	return nil
 }
@@ -1283,6 +1292,71 @@ func (x *CaughtError) GetPrevious() string {
 	return ""
 }
 
+// A branch of a handler has made a call after the answer `park`, and not because it has caught that. The job runs again,
+// and its wait then stands long enough for the branch. Send at most one for each attempt. It needs cluster version 17.
+type LateBranch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's token.
+	Token string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// The name of the first cell that has got the answer `park`.
+	Cell string `protobuf:"bytes,2,opt,name=cell,proto3" json:"cell,omitempty"`
+	// The time from that answer to the call.
+	After         *durationpb.Duration `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LateBranch) Reset() {
+	*x = LateBranch{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LateBranch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LateBranch) ProtoMessage() {}
+
+func (x *LateBranch) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LateBranch.ProtoReflect.Descriptor instead.
+func (*LateBranch) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *LateBranch) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *LateBranch) GetCell() string {
+	if x != nil {
+		return x.Cell
+	}
+	return ""
+}
+
+func (x *LateBranch) GetAfter() *durationpb.Duration {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
 // A wait for a signal.
 type SignalWait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1294,7 +1368,7 @@ type SignalWait struct {
 
 func (x *SignalWait) Reset() {
 	*x = SignalWait{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	mi := &file_slotcast_v1_work_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1380,7 @@ func (x *SignalWait) String() string {
 func (*SignalWait) ProtoMessage() {}
 
 func (x *SignalWait) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[11]
+	mi := &file_slotcast_v1_work_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1393,7 @@ func (x *SignalWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalWait.ProtoReflect.Descriptor instead.
 func (*SignalWait) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{11}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SignalWait) GetTimeout() *durationpb.Duration {
@@ -1349,7 +1423,7 @@ type NewChildren struct {
 
 func (x *NewChildren) Reset() {
 	*x = NewChildren{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[12]
+	mi := &file_slotcast_v1_work_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1435,7 @@ func (x *NewChildren) String() string {
 func (*NewChildren) ProtoMessage() {}
 
 func (x *NewChildren) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[12]
+	mi := &file_slotcast_v1_work_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1448,7 @@ func (x *NewChildren) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewChildren.ProtoReflect.Descriptor instead.
 func (*NewChildren) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{12}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NewChildren) GetQueue() string {
@@ -1441,7 +1515,7 @@ type CellAnswer struct {
 
 func (x *CellAnswer) Reset() {
 	*x = CellAnswer{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[13]
+	mi := &file_slotcast_v1_work_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1453,7 +1527,7 @@ func (x *CellAnswer) String() string {
 func (*CellAnswer) ProtoMessage() {}
 
 func (x *CellAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[13]
+	mi := &file_slotcast_v1_work_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1466,7 +1540,7 @@ func (x *CellAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CellAnswer.ProtoReflect.Descriptor instead.
 func (*CellAnswer) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{13}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CellAnswer) GetToken() string {
@@ -1621,7 +1695,7 @@ type ChildOutcomes struct {
 
 func (x *ChildOutcomes) Reset() {
 	*x = ChildOutcomes{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[14]
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1707,7 @@ func (x *ChildOutcomes) String() string {
 func (*ChildOutcomes) ProtoMessage() {}
 
 func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[14]
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +1720,7 @@ func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildOutcomes.ProtoReflect.Descriptor instead.
 func (*ChildOutcomes) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{14}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ChildOutcomes) GetFirst() uint32 {
@@ -1694,7 +1768,7 @@ type ChildOutcome struct {
 
 func (x *ChildOutcome) Reset() {
 	*x = ChildOutcome{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	mi := &file_slotcast_v1_work_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1780,7 @@ func (x *ChildOutcome) String() string {
 func (*ChildOutcome) ProtoMessage() {}
 
 func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	mi := &file_slotcast_v1_work_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1793,7 @@ func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildOutcome.ProtoReflect.Descriptor instead.
 func (*ChildOutcome) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ChildOutcome) GetState() string {
@@ -1765,7 +1839,7 @@ type ParkedJob struct {
 
 func (x *ParkedJob) Reset() {
 	*x = ParkedJob{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[16]
+	mi := &file_slotcast_v1_work_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1777,7 +1851,7 @@ func (x *ParkedJob) String() string {
 func (*ParkedJob) ProtoMessage() {}
 
 func (x *ParkedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[16]
+	mi := &file_slotcast_v1_work_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1790,7 +1864,7 @@ func (x *ParkedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParkedJob.ProtoReflect.Descriptor instead.
 func (*ParkedJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{16}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ParkedJob) GetCells() []string {
@@ -1818,7 +1892,7 @@ var File_slotcast_v1_work_proto protoreflect.FileDescriptor
 
 const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\n" +
-	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x17slotcast/v1/reply.proto\x1a\x18slotcast/v1/stream.proto\"\xec\x02\n" +
+	"\x16slotcast/v1/work.proto\x12\vslotcast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x15slotcast/v1/job.proto\x1a\x17slotcast/v1/reply.proto\x1a\x18slotcast/v1/stream.proto\"\x99\x03\n" +
 	"\x15JobServiceWorkRequest\x12)\n" +
 	"\x04open\x18\x01 \x01(\v2\x15.slotcast.v1.WorkOpenR\x04open\x12\x18\n" +
 	"\arunning\x18\x02 \x03(\tR\arunning\x124\n" +
@@ -1827,7 +1901,8 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x05drain\x18\x05 \x01(\bR\x05drain\x12/\n" +
 	"\astarted\x18\x06 \x03(\v2\x15.slotcast.v1.JobStartR\astarted\x12,\n" +
 	"\x04done\x18\a \x03(\v2\x18.slotcast.v1.TokenSeriesR\x04done\x12.\n" +
-	"\x05cells\x18\b \x03(\v2\x18.slotcast.v1.CellRequestR\x05cells\"\xed\x03\n" +
+	"\x05cells\x18\b \x03(\v2\x18.slotcast.v1.CellRequestR\x05cells\x12+\n" +
+	"\x04late\x18\t \x03(\v2\x17.slotcast.v1.LateBranchR\x04late\"\xed\x03\n" +
 	"\bWorkOpen\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12\x16\n" +
@@ -1923,7 +1998,12 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\vCaughtError\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\fR\x05error\x12\x1a\n" +
-	"\bprevious\x18\x03 \x01(\tR\bprevious\"A\n" +
+	"\bprevious\x18\x03 \x01(\tR\bprevious\"g\n" +
+	"\n" +
+	"LateBranch\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
+	"\x04cell\x18\x02 \x01(\tR\x04cell\x12/\n" +
+	"\x05after\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05after\"A\n" +
 	"\n" +
 	"SignalWait\x123\n" +
 	"\atimeout\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\xec\x01\n" +
@@ -1978,7 +2058,7 @@ func file_slotcast_v1_work_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_work_proto_rawDescData
 }
 
-var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkRequest)(nil),  // 0: slotcast.v1.JobServiceWorkRequest
 	(*WorkOpen)(nil),               // 1: slotcast.v1.WorkOpen
@@ -1991,19 +2071,20 @@ var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobCancellation)(nil),        // 8: slotcast.v1.JobCancellation
 	(*CellRequest)(nil),            // 9: slotcast.v1.CellRequest
 	(*CaughtError)(nil),            // 10: slotcast.v1.CaughtError
-	(*SignalWait)(nil),             // 11: slotcast.v1.SignalWait
-	(*NewChildren)(nil),            // 12: slotcast.v1.NewChildren
-	(*CellAnswer)(nil),             // 13: slotcast.v1.CellAnswer
-	(*ChildOutcomes)(nil),          // 14: slotcast.v1.ChildOutcomes
-	(*ChildOutcome)(nil),           // 15: slotcast.v1.ChildOutcome
-	(*ParkedJob)(nil),              // 16: slotcast.v1.ParkedJob
-	(*QueueSettings)(nil),          // 17: slotcast.v1.QueueSettings
-	(*durationpb.Duration)(nil),    // 18: google.protobuf.Duration
-	(*JobFailure)(nil),             // 19: slotcast.v1.JobFailure
-	(*Field)(nil),                  // 20: slotcast.v1.Field
-	(*PackedFields)(nil),           // 21: slotcast.v1.PackedFields
-	(*NewJob)(nil),                 // 22: slotcast.v1.NewJob
-	(*Error)(nil),                  // 23: slotcast.v1.Error
+	(*LateBranch)(nil),             // 11: slotcast.v1.LateBranch
+	(*SignalWait)(nil),             // 12: slotcast.v1.SignalWait
+	(*NewChildren)(nil),            // 13: slotcast.v1.NewChildren
+	(*CellAnswer)(nil),             // 14: slotcast.v1.CellAnswer
+	(*ChildOutcomes)(nil),          // 15: slotcast.v1.ChildOutcomes
+	(*ChildOutcome)(nil),           // 16: slotcast.v1.ChildOutcome
+	(*ParkedJob)(nil),              // 17: slotcast.v1.ParkedJob
+	(*QueueSettings)(nil),          // 18: slotcast.v1.QueueSettings
+	(*durationpb.Duration)(nil),    // 19: google.protobuf.Duration
+	(*JobFailure)(nil),             // 20: slotcast.v1.JobFailure
+	(*Field)(nil),                  // 21: slotcast.v1.Field
+	(*PackedFields)(nil),           // 22: slotcast.v1.PackedFields
+	(*NewJob)(nil),                 // 23: slotcast.v1.NewJob
+	(*Error)(nil),                  // 24: slotcast.v1.Error
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
 	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
@@ -2012,36 +2093,38 @@ var file_slotcast_v1_work_proto_depIdxs = []int32{
 	3,  // 3: slotcast.v1.JobServiceWorkRequest.started:type_name -> slotcast.v1.JobStart
 	2,  // 4: slotcast.v1.JobServiceWorkRequest.done:type_name -> slotcast.v1.TokenSeries
 	9,  // 5: slotcast.v1.JobServiceWorkRequest.cells:type_name -> slotcast.v1.CellRequest
-	17, // 6: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
-	18, // 7: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
-	18, // 8: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	16, // 9: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
-	19, // 10: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
-	8,  // 11: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
-	7,  // 12: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	18, // 13: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
-	2,  // 14: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
-	13, // 15: slotcast.v1.JobServiceWorkResponse.cells:type_name -> slotcast.v1.CellAnswer
-	20, // 16: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	18, // 17: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
-	21, // 18: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
-	18, // 19: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
-	11, // 20: slotcast.v1.CellRequest.signal:type_name -> slotcast.v1.SignalWait
-	12, // 21: slotcast.v1.CellRequest.children:type_name -> slotcast.v1.NewChildren
-	10, // 22: slotcast.v1.CellRequest.caught:type_name -> slotcast.v1.CaughtError
-	18, // 23: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
-	22, // 24: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
-	18, // 25: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
-	18, // 26: slotcast.v1.NewChildren.remember:type_name -> google.protobuf.Duration
-	14, // 27: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
-	23, // 28: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
-	15, // 29: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
-	10, // 30: slotcast.v1.ParkedJob.caught:type_name -> slotcast.v1.CaughtError
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	11, // 6: slotcast.v1.JobServiceWorkRequest.late:type_name -> slotcast.v1.LateBranch
+	18, // 7: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
+	19, // 8: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
+	19, // 9: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
+	17, // 10: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
+	20, // 11: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
+	8,  // 12: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
+	7,  // 13: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
+	19, // 14: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	2,  // 15: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
+	14, // 16: slotcast.v1.JobServiceWorkResponse.cells:type_name -> slotcast.v1.CellAnswer
+	21, // 17: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	19, // 18: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	22, // 19: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
+	19, // 20: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
+	12, // 21: slotcast.v1.CellRequest.signal:type_name -> slotcast.v1.SignalWait
+	13, // 22: slotcast.v1.CellRequest.children:type_name -> slotcast.v1.NewChildren
+	10, // 23: slotcast.v1.CellRequest.caught:type_name -> slotcast.v1.CaughtError
+	19, // 24: slotcast.v1.LateBranch.after:type_name -> google.protobuf.Duration
+	19, // 25: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
+	23, // 26: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
+	19, // 27: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
+	19, // 28: slotcast.v1.NewChildren.remember:type_name -> google.protobuf.Duration
+	15, // 29: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
+	24, // 30: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
+	16, // 31: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
+	10, // 32: slotcast.v1.ParkedJob.caught:type_name -> slotcast.v1.CaughtError
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }
@@ -2067,8 +2150,8 @@ func file_slotcast_v1_work_proto_init() {
 		(*CellRequest_Signal)(nil),
 		(*CellRequest_Children)(nil),
 	}
-	file_slotcast_v1_work_proto_msgTypes[12].OneofWrappers = []any{}
-	file_slotcast_v1_work_proto_msgTypes[13].OneofWrappers = []any{
+	file_slotcast_v1_work_proto_msgTypes[13].OneofWrappers = []any{}
+	file_slotcast_v1_work_proto_msgTypes[14].OneofWrappers = []any{
 		(*CellAnswer_Value)(nil),
 		(*CellAnswer_Empty)(nil),
 		(*CellAnswer_Park)(nil),
@@ -2084,7 +2167,7 @@ func file_slotcast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_work_proto_rawDesc), len(file_slotcast_v1_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,7 +1,6 @@
 package testjob
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -22,15 +21,12 @@ type Journal struct {
 }
 
 // Begin numbers a call.
-func (j *Journal) Begin() (uint32, error) {
+func (j *Journal) Begin() uint32 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.calls++
-	return j.calls, nil
+	return j.calls
 }
-
-// End has nothing to do, since no worker waits for the call.
-func (j *Journal) End() {}
 
 // Asked returns the last request of each call, in the order of their first ones.
 func (j *Journal) Asked() []*pb.CellRequest {
@@ -40,20 +36,20 @@ func (j *Journal) Asked() []*pb.CellRequest {
 }
 
 // Ask answers at once.
-func (j *Journal) Ask(_ context.Context, request *pb.CellRequest) (*pb.CellAnswer, error) {
+func (j *Journal) Ask(request *pb.CellRequest) *pb.CellAnswer {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	switch at := slices.IndexFunc(j.asked, func(each *pb.CellRequest) bool { return each.Name == request.Name }); {
 	case at >= 0 && j.asked[at].Call == request.Call:
 		j.asked[at] = request
-		return value(request.GetResult()), nil
+		return value(request.GetResult())
 	case j.isParked:
-		return j.park(), nil
+		return j.park()
 	case at >= 0:
-		return refusal("an attempt has used the name %q twice", request.Name), nil
+		return refusal("an attempt has used the name %q twice", request.Name)
 	}
 	j.asked = append(j.asked, request)
-	return j.answer(request), nil
+	return j.answer(request)
 }
 
 func (j *Journal) answer(request *pb.CellRequest) *pb.CellAnswer {

@@ -15,11 +15,14 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"math"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -67,6 +70,11 @@ type request struct {
 	Tenants                 *request
 	PausedForMs             int
 	Reset                   bool
+
+	Unique, Throws            string
+	Parked                    *bool
+	Replace, Missing, Wrapped bool
+	Ticket, Code              int
 }
 
 type event map[string]any
@@ -116,6 +124,7 @@ func (r request) addOptions() *slotcast.AddOptions {
 	options := &slotcast.AddOptions{
 		ID: r.ID, Order: r.Order, Tenant: orZero(r.Tenant), Delay: ms(r.DelayMs),
 		SkipIfWaiting: r.SkipIfWaiting, Timeout: ms(orZero(r.TimeoutMs)), KeepResult: r.KeepResult,
+		Unique: r.Unique, Replace: r.Replace,
 	}
 	options.Every.Name = r.Every.Name
 	switch rule := r.Every.Rule.(type) {
@@ -212,7 +221,7 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 	if r.Tenant != nil {
 		jobs = q.Tenant(*r.Tenant)
 	}
-	filter := slotcast.JobFilter{Tenant: r.Tenant, IDPrefix: r.IDPrefix, ErrorContains: r.ErrorContains}
+	filter := slotcast.JobFilter{Tenant: r.Tenant, IDPrefix: r.IDPrefix, ErrorContains: r.ErrorContains, Parked: r.Parked}
 	switch r.Do {
 	case "add":
 		return q.Add(ctx, r.Data, r.addOptions())
@@ -239,8 +248,10 @@ func call(ctx context.Context, q *queue, r request) (any, error) {
 	case "remove":
 		return change(ctx, q, r, jobs.Remove, q.RemoveEntry)
 	case "signal":
-		if r.Value == nil {
-			return jobs.Signal(ctx, r.ID, r.Name, nil)
+		if r.Missing {
+			return jobs.Signal(ctx, r.ID, r.Name, map[string]any{}["value"])
+		} else if r.Value == nil {
+			return jobs.Signal(ctx, r.ID, r.Name, true)
 		}
 		return jobs.Signal(ctx, r.ID, r.Name, r.Value)
 	case "schedules":
@@ -451,14 +462,17 @@ func (w *worker) onFailure(err error, id string, _ int) {
 
 // item is one part of a plan.
 type item struct {
-	Step, Sleep, WaitFor, Children, Fail *string
-	All                                  []item
-	Value                                json.RawMessage
-	ResultBytes, SleepMs, Ms, TimeoutMs  int
-	Queue                                string
-	Partitions                           int
-	Jobs                                 []request
-	Catches                              bool
+	Step, Sleep, WaitFor, Children, Ask, Fail *string
+	All, Seq, Race, Winners                   []item
+	Try, Body                                 *item
+	Catch                                     map[string]item
+	Rethrow                                   string
+	Value                                     json.RawMessage
+	ResultBytes, SleepMs, Ms, TimeoutMs       int
+	Queue                                     string
+	Partitions, RememberIdsMs                 int
+	Jobs, LaterJobs                           []request
+	Catches                                   bool
 }
 
 func (w *worker) follow(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
@@ -480,13 +494,24 @@ func (w *worker) follow(ctx context.Context, job slotcast.Job[json.RawMessage], 
 func (w *worker) do(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
 	switch {
 	case it.Step != nil:
-		return step(ctx, job, it)
+		return w.step(ctx, job, it)
+	case it.Ask != nil:
+		return ask(job, *it.Ask)
+	case it.Try != nil:
+		return w.try(ctx, job, it)
+	case it.Race != nil:
+		return w.race(ctx, job, it)
+	case it.Seq != nil:
+		return w.inTurn(ctx, job, it.Seq)
 	case it.Sleep != nil:
 		return nil, job.Sleep(ctx, *it.Sleep, ms(it.Ms))
 	case it.WaitFor != nil:
 		value, _, err := slotcast.WaitFor[json.RawMessage](ctx, job, *it.WaitFor, ms(it.TimeoutMs))
 		return value, err
 	case it.Children != nil:
+		if job.Delivery > 1 && it.LaterJobs != nil {
+			it.Jobs = it.LaterJobs
+		}
 		var items []json.RawMessage
 		for _, child := range it.Jobs {
 			items = append(items, child.Data)
@@ -495,7 +520,7 @@ func (w *worker) do(ctx context.Context, job slotcast.Job[json.RawMessage], it i
 			o := it.Jobs[i].addOptions()
 			return slotcast.ChildOptions{Order: o.Order, Delay: o.Delay, Timeout: o.Timeout}
 		}}
-		q := request{Partitions: it.Partitions}.open(w.client, it.Queue)
+		q := request{Partitions: it.Partitions, RememberIdsMs: it.RememberIdsMs}.open(w.client, it.Queue)
 		return slotcast.Children[json.RawMessage](ctx, job, *it.Children, q, items, options)
 	}
 	var group sync.WaitGroup
@@ -507,7 +532,112 @@ func (w *worker) do(ctx context.Context, job slotcast.Job[json.RawMessage], it i
 	return values, errors.Join(errs...)
 }
 
-func step(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
+func (w *worker) inTurn(ctx context.Context, job slotcast.Job[json.RawMessage], items []item) ([]any, error) {
+	values := []any{}
+	for _, it := range items {
+		value, err := w.follow(ctx, job, it)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+	return values, nil
+}
+
+func (w *worker) race(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
+	type end struct {
+		index int
+		value any
+		err   error
+	}
+	ends := make(chan end, len(it.Race))
+	for i, each := range it.Race {
+		go func() {
+			value, err := w.follow(ctx, job, each)
+			ends <- end{i, value, err}
+		}()
+	}
+	first := <-ends
+	if first.err != nil {
+		return nil, first.err
+	}
+	value, err := w.follow(ctx, job, it.Winners[first.index])
+	return []any{first.index, first.value, value}, err
+}
+
+type declined struct {
+	message string
+	Code    int
+}
+
+func (e *declined) Error() string { return e.message }
+
+var errOutage = errors.New("outage")
+
+// detailOf returns false unless the error has this class.
+func detailOf(err error, class string) (string, bool) {
+	if found, ok := errors.AsType[*declined](err); ok && class == "Declined" {
+		return fmt.Sprint(found.message, " ", found.Code), true
+	}
+	if found, ok := errors.AsType[*slotcast.ChildrenFailedError](err); ok && class == "ChildrenFailed" {
+		var states []string
+		for _, each := range found.Outcomes {
+			states = append(states, string(each.State))
+		}
+		return strings.Join(states, ","), true
+	}
+	return "", class == "Outage" && errors.Is(err, errOutage)
+}
+
+func (w *worker) try(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
+	value, caught := w.follow(ctx, job, *it.Try)
+	for _, class := range slices.Sorted(maps.Keys(it.Catch)) {
+		detail, ok := detailOf(caught, class)
+		if !ok {
+			continue
+		}
+		switch value, err := w.follow(ctx, job, it.Catch[class]); {
+		case err != nil || it.Rethrow == "":
+			return []any{class, detail, value}, err
+		case it.Rethrow == "wrapped":
+			return nil, fmt.Errorf("wrapped: %w", caught)
+		}
+		break
+	}
+	return value, caught
+}
+
+// By ticket, the channel that takes the order `reply`.
+var (
+	replies sync.Map
+	tickets atomic.Int64
+)
+
+func ask(job slotcast.Job[json.RawMessage], name string) (_ any, err error) {
+	ticket, reply := int(tickets.Add(1)), make(chan request, 1)
+	replies.Store(ticket, reply)
+	tell(event{
+		"event": "asked", "queue": job.Queue, "id": job.ID, "entryId": job.EntryID, "delivery": job.Delivery,
+		"name": name, "ticket": ticket,
+	})
+	r := <-reply
+	switch r.Throws {
+	case "":
+		return r.Value, nil
+	case "Declined":
+		err = &declined{name, r.Code}
+	case "Outage":
+		err = fmt.Errorf("%s: %w", name, errOutage)
+	default:
+		err = errors.New(name)
+	}
+	if r.Wrapped {
+		err = fmt.Errorf("wrapped: %w", err)
+	}
+	return nil, err
+}
+
+func (w *worker) step(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any, error) {
 	run := func(context.Context) error {
 		tell(event{"event": "ran", "queue": job.Queue, "entryId": job.EntryID, "name": *it.Step})
 		if time.Sleep(ms(it.SleepMs)); it.Fail != nil {
@@ -515,21 +645,26 @@ func step(ctx context.Context, job slotcast.Job[json.RawMessage], it item) (any,
 		}
 		return nil
 	}
-	if it.Value == nil && it.ResultBytes == 0 {
+	if it.Value == nil && it.ResultBytes == 0 && it.Body == nil {
 		return nil, job.Step(ctx, *it.Step, run)
 	}
 	return slotcast.Step(ctx, job, *it.Step, func(ctx context.Context) (any, error) {
-		if it.ResultBytes > 0 {
-			return strings.Repeat("x", it.ResultBytes), run(ctx)
+		switch err := run(ctx); {
+		case err != nil:
+			return nil, err
+		case it.Body != nil:
+			return w.follow(ctx, job, *it.Body)
+		case it.ResultBytes > 0:
+			return strings.Repeat("x", it.ResultBytes), nil
 		}
-		return it.Value, run(ctx)
+		return it.Value, nil
 	})
 }
 
 func (w *worker) handle(ctx context.Context, job slotcast.Job[json.RawMessage]) (any, error) {
 	tell(event{
 		"event": "started", "queue": job.Queue, "id": job.ID, "entryId": job.EntryID, "delivery": job.Delivery,
-		"tenant": job.Tenant, "data": job.Data, "traceparent": ctx.Value(trace{}),
+		"tenant": job.Tenant, "data": job.Data, "traceparent": ctx.Value(trace{}), "idempotencyKey": job.IdempotencyKey,
 	})
 	var wish struct {
 		BlockMs, HangMs, SleepMs, LaterMs, ResultBytes int
@@ -543,14 +678,12 @@ func (w *worker) handle(ctx context.Context, job slotcast.Job[json.RawMessage]) 
 		check(job.Progress(wish.Progress))
 	}
 	time.Sleep(ms(wish.BlockMs))
-	values := []any{}
-	for _, it := range wish.Plan {
+	if wish.Plan != nil {
 		w.planned.Store(job.ID, job)
-		value, err := w.follow(ctx, job, it)
-		if err != nil {
-			return nil, err
-		}
-		values = append(values, value)
+	}
+	values, err := w.inTurn(ctx, job, wish.Plan)
+	if err != nil {
+		return nil, err
 	}
 	time.Sleep(ms(wish.HangMs))
 	select {
@@ -607,7 +740,11 @@ func read(requests chan<- request, end func()) {
 	for lines.Scan() {
 		var r request
 		check(json.Unmarshal(lines.Bytes(), &r))
-		requests <- r
+		if r.Do != "reply" {
+			requests <- r
+		} else if reply, ok := replies.LoadAndDelete(r.Ticket); ok {
+			reply.(chan request) <- r
+		}
 	}
 	check(lines.Err())
 	end()
