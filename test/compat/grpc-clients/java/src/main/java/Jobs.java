@@ -82,6 +82,7 @@ public final class Jobs {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       JsonNode order = JSON.readTree(line);
       if (text(order, "do").equals("work")) program.work(order);
+      else if (text(order, "do").equals("reply")) Plan.reply(order);
       else threads.execute(() -> program.answer(order));
     }
     System.exit(0);
@@ -132,6 +133,8 @@ public final class Jobs {
     with(job, "timeoutMs", v -> options.timeout(ms(v)));
     with(job, "skipIfWaiting", v -> options.skipIfWaiting(v.asBoolean()));
     with(job, "keepResult", v -> options.keepResult(v.asBoolean()));
+    with(job, "unique", v -> options.unique(v.asText()));
+    with(job, "replace", v -> options.replace(v.asBoolean()));
     with(job, "traceparent", v -> options.traceContext(Map.of("traceparent", v.asText())));
     with(job, "every", v -> {
       if (v.get("rule").isNumber()) options.every(text(v, "name"), ms(v.get("rule")));
@@ -173,6 +176,7 @@ public final class Jobs {
     with(order, "tenant", v -> filter.tenant(v.asText()));
     with(order, "idPrefix", v -> filter.idPrefix(v.asText()));
     with(order, "errorContains", v -> filter.errorContains(v.asText()));
+    with(order, "parked", v -> filter.parked(v.asBoolean()));
     return filter.build();
   }
 
@@ -200,7 +204,7 @@ public final class Jobs {
   private Object call(JobQueue<JsonNode> queue, JsonNode order) {
     String id = text(order, "id");
     String tenant = order.path("tenant").asText("");
-    boolean filters = Stream.of("tenant", "idPrefix", "errorContains").anyMatch(order::has);
+    boolean filters = Stream.of("tenant", "idPrefix", "errorContains", "parked").anyMatch(order::has);
     Supplier<Stream<JobStatus<JsonNode>>> listed =
         () -> filters ? queue.list(state(order), filter(order)) : queue.list(state(order));
     if (order.has("added")) return callOn(lastAdded.get(queue.name()).get(order.get("added").asInt()), queue, order);
@@ -218,7 +222,9 @@ public final class Jobs {
       case "list" -> listed.get().map(Jobs::status).toList();
       case "retry" -> id == null ? queue.retry(listed.get().findFirst().orElseThrow()) : queue.retry(id, tenant);
       case "remove" -> id == null ? queue.remove(listed.get().findFirst().orElseThrow()) : queue.remove(id, tenant);
-      case "signal" -> word(queue.signal(id, tenant, text(order, "name"), order.get("value")));
+      case "signal" -> word(hasValue(order) || !tenant.isEmpty()
+          ? queue.signal(id, tenant, text(order, "name"), hasValue(order) ? order.get("value") : true)
+          : queue.signal(id, text(order, "name")));
       case "retryAll" -> queue.retryAll(state(order), filter(order));
       case "removeAll" -> queue.removeAll(state(order), filter(order));
       case "limits" -> {
@@ -248,13 +254,19 @@ public final class Jobs {
     };
   }
 
+  private static boolean hasValue(JsonNode order) {
+    return order.has("value") || order.has("missing");
+  }
+
   private static Object callOn(AddedJob job, JobQueue<JsonNode> queue, JsonNode order) {
     return switch (text(order, "do")) {
       case "wait" -> queue.await(job, JsonNode.class, ms(order.get("waitMs")));
       case "get" -> queue.get(job).map(Jobs::status);
       case "retry" -> queue.retry(job);
       case "remove" -> queue.remove(job);
-      case "signal" -> word(queue.signal(job, text(order, "name"), order.get("value")));
+      case "signal" -> word(hasValue(order)
+          ? queue.signal(job, text(order, "name"), order.get("value"))
+          : queue.signal(job, text(order, "name")));
       default -> throw new IllegalArgumentException("cannot do " + order);
     };
   }
@@ -335,7 +347,8 @@ public final class Jobs {
   private Object handle(Job<JsonNode> job) throws Exception {
     JsonNode wish = job.data();
     tell("event", "started", "queue", job.queue(), "id", job.id(), "entryId", job.entryId(),
-        "tenant", job.tenant(), "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"));
+        "tenant", job.tenant(), "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"),
+        "idempotencyKey", job.idempotencyKey());
     with(wish, "progress", job::progress);
     Consumer<JsonNode> hang =
         v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join();

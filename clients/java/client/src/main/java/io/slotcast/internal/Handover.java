@@ -27,8 +27,8 @@ public interface Handover {
      */
     @Nullable Object handleHere(Callable<@Nullable Object> handler) throws Exception;
 
-    /** Whether the job parks, however its handler ends. */
-    boolean isParked();
+    /** Whether the job parks or fails, even if its handler returns. */
+    boolean isStopped();
 
     /** Sets what runs around the function of each later step. */
     void aroundSteps(Around around);

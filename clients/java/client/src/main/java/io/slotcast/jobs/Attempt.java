@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
 import slotcast.v1.Work.CellAnswer;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.JobStart;
+import slotcast.v1.Work.LateBranch;
 import slotcast.v1.Work.LeasedJob;
 import slotcast.v1.Work.SignalWait;
 
@@ -53,6 +54,8 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     void progressed(Attempt<?> attempt);
 
     void ask(Attempt<?> attempt, CellQuestions.Question question);
+
+    void late(LateBranch branch);
 
     /** Runs the user's code, which must not hold up the worker's thread. */
     void spawn(Runnable task);
@@ -189,16 +192,30 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   @Override
   public <R, E extends Exception> R step(String name, Type resultType, StepFunction<R, E> function) throws E {
-    Objects.requireNonNull(function, "function");
+    return step(name, resultType, Objects.requireNonNull(function, "function").getClass().getClassLoader(), function);
+  }
+
+  /** The lambda of the default method would hide the class loader of the action. */
+  @Override
+  public <E extends Exception> void step(String name, StepAction<E> action) throws E {
+    ClassLoader loader = Objects.requireNonNull(action, "action").getClass().getClassLoader();
+    this.<Void, E>step(name, Void.class, loader, () -> {
+      action.run();
+      return null;
+    });
+  }
+
+  private <R, E extends Exception> R step(
+      String name, Type resultType, @Nullable ClassLoader loader, StepFunction<R, E> function) throws E {
     Handover.Around around = aroundSteps;
     StepFunction<?, E> wrapped = around == null ? function : () -> around.<E>run(function::run);
-    return journal().<R, E>step(name, task.json().typeOf(resultType), wrapped);
+    return journal().<R, E>step(name, task.json().typeOf(resultType), loader, wrapped);
   }
 
   @Override
   public void sleep(String name, Duration time) {
     Journal own = journal();
-    own.call(name, request -> own.ask(request.setSleep(Values.wire(time))));
+    own.call(name, call -> own.ask(call, call.request().setSleep(Values.wire(time))));
   }
 
   @Override
@@ -224,7 +241,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   private CellAnswer signal(String name, SignalWait.Builder wait) {
     Journal own = journal();
-    return own.call(name, request -> own.ask(request.setSignal(wait)));
+    return own.call(name, call -> own.ask(call, call.request().setSignal(wait)));
   }
 
   @Override
@@ -244,14 +261,13 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
   }
 
   @Override
-  public boolean isParked() {
-    return journal != null && journal.isParked();
+  public boolean isStopped() {
+    return journal != null && journal.isStopped();
   }
 
-  /** A call that another thread still makes may yet park the job. */
-  private boolean endsParked() {
-    if (journal != null) journal.awaitCalls();
-    return isParked();
+  /** Returns what the journal puts in place of the handler's end, if anything. */
+  private @Nullable Throwable settle(@Nullable Throwable error) {
+    return journal == null ? null : journal.settle(error);
   }
 
   @Override
@@ -366,12 +382,17 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     synchronized (threads) {
       hasEnded = true;
     }
-    JobOutcome parked = journal == null ? null : journal.close();
+    if (journal != null) journal.close();
+    Throwable verdict = settle(error);
     if (job.hasTimeout()) endedAt = System.nanoTime();
     // A cancelled handler may have returned with its work undone.
     if (isCancelled()) return released(Duration.ZERO);
-    if (parked != null) return parked;
-    return error == null ? done(result) : outcomeOf(Thrown.unwrap(error));
+    if (verdict instanceof ParkedException) return journal.parkedOutcome();
+    // Middleware may have wrapped that error.
+    if (verdict != null && !StepErrors.search(error, each -> each == Thrown.unwrap(verdict))) error = verdict;
+    if (error == null) return done(result);
+    JobOutcome outcome = outcomeOf(Thrown.unwrap(error));
+    return journal == null ? outcome : outcome.toBuilder().addAllRethrown(journal.rethrown()).build();
   }
 
   private @Nullable Object handle() throws Exception {
@@ -411,18 +432,23 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
 
   /** Shows middleware what becomes of the job: the value or the error of a future, parking or the cancellation. */
   private @Nullable Object innermost(Callable<@Nullable Object> handler) throws Exception {
+    Object result = null;
     Throwable error = null;
     try {
-      Object result = valueOf(handler.call());
-      if (!endsParked() && !isCancelled()) return result;
+      result = valueOf(handler.call());
     } catch (Throwable thrown) {
-      error = Thrown.unwrap(thrown);
+      error = thrown;
       failedIn = LogContext.current();
+    }
+    Throwable verdict = settle(error);
+    if (verdict != null) error = verdict;
+    if (error == null && !isCancelled()) return result;
+    if (error != null) {
+      error = Thrown.unwrap(error);
       // Middleware need not know the wrappers and groups that a postponement may come in.
       Duration delay = error instanceof RetryLaterException ? null : Verdict.of(error).delay();
       if (delay != null) error = new RetryLaterException(delay);
     }
-    if (endsParked()) error = journal.parking();
     if (isCancelled()) error = new CancellationException(whyCancelled()).initCause(error);
     if (error instanceof Error fatal) throw fatal;
     throw error instanceof Exception exception ? exception : new CompletionException(error);

@@ -10,11 +10,13 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.Work.CellAnswer;
 import slotcast.v1.Work.CellRequest;
 import slotcast.v1.Work.ChildOutcome;
 import slotcast.v1.Work.JobServiceWorkRequest;
+import slotcast.v1.Work.LateBranch;
 
 /** Keeps requests across the calls of a worker, and joins the parts of answers. Only the worker's thread uses it. */
 final class CellQuestions {
@@ -24,18 +26,23 @@ final class CellQuestions {
   static final class Question {
     /** The answer is null if the job is cancelled. */
     final CompletableFuture<@Nullable CellAnswer> answer = new CompletableFuture<>();
-    private final CellRequest request;
+    final CellRequest request;
+    /** It may change until the request is sent, and before each repetition. */
+    private final Supplier<String> previous;
     private final long askedAt = Cluster.now();
     private final List<ChildOutcome> outcomes = new ArrayList<>();
 
-    Question(CellRequest request) {
+    Question(CellRequest request, Supplier<String> previous) {
       this.request = request;
+      this.previous = previous;
     }
   }
 
   /** The questions are found by their token, and then by the number of their call. */
   private final Map<String, Map<Integer, Question>> open = new LinkedHashMap<>();
   private final Deque<Question> unsent = new ArrayDeque<>();
+  /** They get no answer, and may outlast their jobs. */
+  final List<LateBranch> late = new ArrayList<>();
 
   void add(Question question) {
     CellRequest request = question.request;
@@ -60,7 +67,7 @@ final class CellQuestions {
     question.answer.complete(answer);
   }
 
-  /** Ends the questions of a cancelled job. */
+  /** Ends the questions of a job that is cancelled or has ended. */
   void end(Attempt<?> attempt) {
     Map<Integer, Question> ofJob = open.isEmpty() ? null : open.remove(attempt.token());
     if (ofJob == null) return;
@@ -91,7 +98,8 @@ final class CellQuestions {
     while (!unsent.isEmpty()) {
       bytes += unsent.peek().request.getSerializedSize();
       if (bytes > FRAME_BYTES && frame.getCellsCount() > 0) break;
-      frame.addCells(unsent.remove().request);
+      Question question = unsent.remove();
+      frame.addCells(question.request.toBuilder().setPrevious(question.previous.get()));
     }
     return frame;
   }

@@ -33,10 +33,10 @@ final class ChildrenCall {
     this.resultType = resultType;
   }
 
-  <R> List<R> run(Work.CellRequest.Builder request) {
+  <R> List<R> run(CellCall call) {
     Work.ChildOutcomes answer;
     try {
-      answer = journal.ask(request.setChildren(build(request.getName()))).getChildren();
+      answer = journal.ask(call, call.request().setChildren(build(call.name))).getChildren();
     } catch (ParkedException parked) {
       // The node tells the ids only with the outcomes.
       chains.forEach(chain -> chain.settle(new AddedJob("", false), null));
@@ -45,20 +45,23 @@ final class ChildrenCall {
       chains.forEach(chain -> chain.settle(null, error));
       throw error;
     }
-    // An earlier attempt may have added another number of children.
+    // A node of 0.6 does not compare the number of children with that of an earlier attempt.
     for (int i = 0; i < chains.size(); i++) {
       String id = i < answer.getOutcomesCount() ? answer.getOutcomes(i).getId() : "";
       chains.get(i).settle(new AddedJob(id, false), null);
     }
     if (answer.getFailure().isEmpty()) return answer.getOutcomesList().stream().<R>map(this::resultOf).toList();
-    throw new ChildrenFailedException(answer.getFailure(), answer.getOutcomesList().stream()
+    var failed = new ChildrenFailedException(answer.getFailure(), answer.getOutcomesList().stream()
         .map(each -> new ChildOutcome(stateOf(each), resultOf(each), each.getError(), each.getId())).toList());
+    journal.keep(call, new RecordedError(failed, List.of(), false), ByteString.EMPTY);
+    throw failed;
   }
 
   private Work.NewChildren.Builder build(String name) {
     var wire = Work.NewChildren.newBuilder().setQueue(children.queue());
     JobQueue<?> handle = children.handle;
     if (handle != null && handle.queue.hasPartitions()) wire.setPartitions(handle.queue.getPartitions());
+    if (handle != null && handle.queue.hasRemember()) wire.setRemember(handle.queue.getRemember());
     children.waitTimeout().ifPresent(timeout -> wire.setTimeout(Values.wire(timeout)));
     JavaType dataType = handle == null ? task.json().typeOf(Object.class) : handle.dataType;
     long bytes = 0;

@@ -81,6 +81,7 @@ final class HeldJobs {
   void finish(Attempt<?> attempt, JobOutcome outcome) {
     if (attempt.outcome != null) return;
     attempt.outcome = outcome;
+    questions.end(attempt);
     running--;
     unconfirmed++;
     unsent.add(attempt);
@@ -152,7 +153,6 @@ final class HeldJobs {
     for (Attempt<?> attempt : all()) {
       if (attempt.outcome != null) continue;
       attempt.abandon(reason);
-      questions.end(attempt);
       finish(attempt, Attempt.released(Duration.ZERO));
     }
   }
@@ -171,7 +171,7 @@ final class HeldJobs {
   }
 
   boolean hasNews() {
-    return !unsent.isEmpty() || !unsentStarts.isEmpty() || !unsentProgress.isEmpty();
+    return !unsent.isEmpty() || !unsentStarts.isEmpty() || !unsentProgress.isEmpty() || !questions.late.isEmpty();
   }
 
   void fill(JobServiceWorkRequest.Builder frame, boolean withHeartbeat) {
@@ -187,6 +187,8 @@ final class HeldJobs {
     }
     // Outcomes have room of their own, or constant progress could hold them back.
     fillOutcomes(frame);
+    frame.addAllLate(questions.late);
+    questions.late.clear();
     if (!withHeartbeat) return;
     all().stream().filter(attempt -> attempt.outcome == null).forEach(attempt -> frame.addRunning(attempt.token()));
     // Their leases must last until their turn.

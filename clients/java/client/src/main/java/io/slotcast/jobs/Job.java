@@ -98,8 +98,12 @@ public interface Job<T> {
    * }</pre>
    *
    * <p>If an earlier attempt has recorded the step, the call returns that result without running the function. You
-   * always get the result as it is read back from JSON. If the function throws, nothing is recorded. The function can
-   * still run twice, if the worker dies before the result is stored.
+   * always get the result as it is read back from JSON. The function can still run twice, if the worker dies before
+   * the result is stored.
+   *
+   * <p>If the function throws, and your handler throws that exception or one with it as the cause, the next attempt
+   * runs the function again. If the handler goes on to another step or wait instead, the exception is recorded, and
+   * later runs get one of the same class without running the function.
    *
    * @throws UnrecoverableException if JSON cannot hold the result, or if this attempt has used the name before
    */

@@ -89,7 +89,7 @@ public final class Jobs {
     return serve(queues, job -> {
       handler.handle(job);
       var attempt = (Attempt<T>) job;
-      if (attempt.keepsResult() && !attempt.isParked()) {
+      if (attempt.keepsResult() && !attempt.isStopped()) {
         hint(job.queue(), "A job of {} is done without the result that its producer has asked for, because work "
             + "ignores what a handler returns. To return results, start the worker with serve");
       }

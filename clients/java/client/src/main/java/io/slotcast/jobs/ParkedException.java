@@ -4,8 +4,8 @@ package io.slotcast.jobs;
 
 /**
  * Thrown by a wait to end the handler of a job that parks. When the wait is over, the handler runs again from its first
- * line. This is not a failure, and the job parks even if the handler catches the exception. Middleware that lets a
- * {@link RetryLaterException} pass also lets this one pass.
+ * line. This is not a failure, and the job parks even if the handler catches the exception, unless a step beside the
+ * wait has failed. Middleware that lets a {@link RetryLaterException} pass also lets this one pass.
  */
 public final class ParkedException extends RetryLaterException {
   private static final long serialVersionUID = 1;

@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.JobServiceWorkResponse;
+import slotcast.v1.Work.LateBranch;
 import slotcast.v1.Work.LeasedJob;
 import slotcast.v1.Work.WorkOpen;
 
@@ -72,7 +73,7 @@ public final class Worker implements AutoCloseable {
     this.cluster = cluster;
     this.tasks = tasks;
     open.setWorker(PROCESS + "-" + UUID.randomUUID().toString().substring(0, 8)).setReportsStarts(true);
-    open.setTakesSeries(true).setTakesFullSeries(true).setTakesCells(true);
+    open.setTakesSeries(true).setTakesFullSeries(true).setTakesCells(true).setTakesStepErrors(true);
     call = new WorkCall(cluster, open, held, this::post, this::take);
   }
 
@@ -318,6 +319,11 @@ public final class Worker implements AutoCloseable {
     @Override
     public void ask(Attempt<?> attempt, CellQuestions.Question question) {
       post(() -> held.ask(attempt, question));
+    }
+
+    @Override
+    public void late(LateBranch branch) {
+      post(() -> held.questions.late.add(branch));
     }
 
     @Override

@@ -27,9 +27,11 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import slotcast.v1.JobServiceGrpc;
@@ -38,13 +40,17 @@ import slotcast.v1.Work.CellRequest;
 import slotcast.v1.Work.JobOutcome;
 import slotcast.v1.Work.JobServiceWorkRequest;
 import slotcast.v1.Work.JobServiceWorkResponse;
+import slotcast.v1.Work.LateBranch;
+import slotcast.v1.Work.ParkedJob;
 
 class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   private static final Duration HOUR = Duration.ofHours(1);
+  private static final Executor THREADS = Thread::startVirtualThread;
 
   private final BlockingQueue<StreamObserver<JobServiceWorkResponse>> calls = new LinkedBlockingQueue<>();
   private final BlockingQueue<CellRequest> requests = new LinkedBlockingQueue<>();
   private final BlockingQueue<JobOutcome> outcomes = new LinkedBlockingQueue<>();
+  private final BlockingQueue<LateBranch> late = new LinkedBlockingQueue<>();
   private final List<Throwable> seenByMiddleware = new CopyOnWriteArrayList<>();
   private final List<Throwable> failures = new CopyOnWriteArrayList<>();
   private final List<String> added = new CopyOnWriteArrayList<>();
@@ -63,6 +69,7 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
     return FakeNode.onFrames(frame -> {
       if (frame.getOpen().getTakesCells()) calls.add(caller);
       requests.addAll(frame.getCellsList());
+      late.addAll(frame.getLateList());
       outcomes.addAll(frame.getOutcomesList());
     });
   }
@@ -148,6 +155,7 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   void aResultThatJsonCannotHoldRejectsTheJob() throws InterruptedException {
     start(job -> job.step("divide", Double.class, () -> Double.NaN));
     answer(requests.take(), empty());
+    answer(requests.take(), empty());
     assertTrue(outcomes.take().getRejected().startsWith("JSON cannot hold the result of the step divide"));
   }
 
@@ -163,12 +171,16 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
     answer(requests.take(), empty());
     answer(requests.take(), empty());
     answer(requests.take(), CellAnswer.newBuilder().setPark(true));
-    assertNull(requests.poll(200, TimeUnit.MILLISECONDS));
-    assertEquals(List.of("nap"), outcomes.take().getParked().getCellsList());
+    for (String step : List.of("inner", "outer")) {
+      CellRequest end = requests.take();
+      assertEquals(List.of(step, true), List.of(end.getName(), end.getFailed()));
+      answer(end, empty());
+    }
+    assertEquals(ParkedJob.newBuilder().addCells("nap").build(), outcomes.take().getParked());
   }
 
   @Test
-  void aJobParksAfterItsRunningStepsHoweverItsHandlerEnds() throws InterruptedException {
+  void aJobParksAfterItsRunningStepsWhateverElseItsHandlerThrows() throws InterruptedException {
     var began = new CompletableFuture<Job<?>>();
     var mayEnd = new CompletableFuture<Integer>();
     start(job -> {
@@ -192,6 +204,110 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
     assertEquals(List.of(), failures);
     assertInstanceOf(RetryLaterException.class, seenByMiddleware.get(0));
     fails(IllegalStateException.class, "after the end", () -> began.join().waitFor("too late"));
+  }
+
+  private static void fail(Job<?> job, String name, IOException error) throws IOException {
+    job.step(name, () -> {
+      throw error;
+    });
+  }
+
+  /** Answers this many requests with `empty`, and those for a result with that. */
+  private void serve(int count) throws InterruptedException {
+    for (int i = 0; i < count; i++) {
+      CellRequest request = requests.take();
+      answer(request, request.hasResult() ? value(request.getResult().toStringUtf8()) : empty());
+    }
+  }
+
+  @Test
+  void aCaughtErrorGoesWithTheNextCallAndComesBackInItsClass() throws InterruptedException {
+    start(job -> {
+      var declined = new IOException("declined");
+      assertEquals(declined, assertThrows(IOException.class, () -> fail(job, "card", declined)));
+      return assertThrows(IOException.class, () -> job.step("as in a later run", () -> {})).getMessage();
+    });
+    serve(2);
+    CellRequest next = requests.take();
+    assertEquals("card", next.getCaught(0).getName());
+    answer(next, CellAnswer.newBuilder().setThrown(next.getCaught(0).getError()));
+    assertEquals("\"declined\"", result());
+  }
+
+  @Test
+  void onlyTheErrorThatEndsTheAttemptIsForgotten() throws InterruptedException {
+    var shared = new IOException("the same object");
+    start(job -> {
+      assertThrows(IOException.class, () -> fail(job, "a", shared));
+      var future = CompletableFuture.runAsync(
+          () -> job.step("b", () -> CompletableFuture.failedFuture(shared).join()), THREADS);
+      var error = assertThrows(Exception.class, future::get);
+      job.step("undo", () -> {});
+      throw error;
+    });
+    serve(6);
+    assertEquals(List.of("b"), outcomes.take().getRethrownList());
+  }
+
+  @Test
+  void aWaitHidesNoErrorOfAStep() throws InterruptedException {
+    var waits = new CompletableFuture<>();
+    start(job -> CompletableFuture.allOf(
+        CompletableFuture.runAsync(() -> job.waitFor("approval"), THREADS),
+        waits.thenRunAsync(() -> job.step("ask", () -> Integer.parseInt("no")), THREADS)));
+    CellRequest wait = requests.take();
+    waits.complete(null);
+    serve(2);
+    answer(wait, CellAnswer.newBuilder().setPark(true));
+    assertTrue(outcomes.take().getFailed().startsWith("For input string"));
+    assertInstanceOf(NumberFormatException.class, failures.get(0).getCause());
+  }
+
+  @Test
+  void anErrorThatCannotBeMadeAgainRejectsTheJobEvenIfItIsCaught() throws InterruptedException {
+    start(job -> {
+      assertThrows(UnrecoverableException.class, () -> job.step("a", () -> {}));
+      return assertThrows(UnrecoverableException.class, () -> job.step("b", () -> {})).getMessage();
+    });
+    answer(requests.take(), CellAnswer.newBuilder().setThrown(bytes("{\"type\":\"KeyError\",\"message\":\"k\"}")));
+    assertTrue(outcomes.take().getRejected().contains("cannot be made again"));
+  }
+
+  @Test
+  void callsEndInTheOrderOfTheirAnswersAndALosingWaitIsDropped() throws InterruptedException {
+    start(job -> CompletableFuture.anyOf(IntStream.range(0, 20)
+        .mapToObj(i -> CompletableFuture.supplyAsync(() -> job.waitFor("w" + i, String.class), THREADS))
+        .toArray(CompletableFuture[]::new)));
+    var frame = JobServiceWorkResponse.newBuilder();
+    for (int i = 0; i < 20; i++) {
+      CellRequest request = requests.take();
+      if (i > 0) frame.addCells(0, value("\"" + i + "\"").setToken("t").setCall(request.getCall()));
+    }
+    call.onNext(frame.build());
+    assertEquals("\"19\"", result());
+  }
+
+  @Test
+  void aVirtualThreadIsInsideTheStepThatHasStartedIt() throws InterruptedException {
+    start(job -> job.step("outer", Object.class,
+        () -> CompletableFuture.runAsync(() -> job.sleep("nap", HOUR), THREADS).join()));
+    serve(1);
+    assertEquals(List.of(1), requests.take().getWithinList());
+  }
+
+  @Test
+  void aBranchThatComesAfterTheParkingIsReported() throws InterruptedException {
+    var parked = new CompletableFuture<Job<?>>();
+    start(job -> {
+      assertThrows(ParkedException.class, () -> job.sleep("nap", HOUR));
+      assertThrows(ParkedException.class, () -> job.sleep("in the same thread", HOUR));
+      return parked.complete(job);
+    });
+    answer(requests.take(), CellAnswer.newBuilder().setPark(true));
+    assertTrue(outcomes.take().hasParked());
+    assertNull(late.poll());
+    assertThrows(IllegalStateException.class, () -> parked.join().step("late", () -> {}));
+    assertEquals("nap", late.take().getCell());
   }
 
   @Test
@@ -264,7 +380,7 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
     int[] sizes = {1, 1, 2 << 20, 2 << 20, 1};
     for (int i = 0; i < sizes.length; i++) {
       var request = CellRequest.newBuilder().setCall(i).setResult(ByteString.copyFrom(new byte[sizes[i]]));
-      questions.add(new CellQuestions.Question(request.build()));
+      questions.add(new CellQuestions.Question(request.build(), () -> ""));
     }
     for (int count : new int[] {2, 1, 1, 1}) assertEquals(count, questions.nextFrame().getCellsCount());
     assertFalse(questions.hasUnsent());

@@ -56,7 +56,7 @@ final class Rollback implements MethodInterceptor {
       failure = thrown;
       throw thrown;
     } finally {
-      boolean runsAgain = attempt.isParked() || job.isCancelled();
+      boolean runsAgain = attempt.isStopped() || job.isCancelled();
       if (runsAgain || failure != null && !hasRuleFor(failure)) transaction.setRollbackOnly();
     }
   }
