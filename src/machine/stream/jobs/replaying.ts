@@ -6,6 +6,7 @@ import { JOB_KEYS_LEVEL } from '../../../base/level.ts'
 import { type DeliveryStep, ROW_WORK } from '../delivery/step.ts'
 import { finishedTo } from '../groups/finished.ts'
 import type { Group } from '../groups/group.ts'
+import { isSkipped } from '../lineage.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, laterId, MIN_ID, type StreamId } from '../stream-id.ts'
 import { openReplays } from './group-replays.ts'
@@ -32,14 +33,22 @@ export function beginReplay(step: DeliveryStep, name: string, group: Group, afte
   if (!hasKeys(step, group) || compareIds(last, after) <= 0) return
   const replays = openReplays(stream, name)
   const [{ unfinished }, { pending }] = [replays, group]
-  state.shared.strain += (unfinished.size + pending.size) * ROW_WORK
+  state.shared.strain += unfinished.size * ROW_WORK
   for (unfinished.first(); unfinished.valid;) {
     const id = unfinished.id()
     if (compareIds(id, group.lastId) > 0 || group.refersTo(id)) unfinished.next()
     else unfinished.remove()
   }
-  if (pending.seek(after)) pending.next()
-  for (; pending.valid; pending.next()) replays.keep(pending.id(), replays.replayOf(pending.id()))
+  const keep = (id: StreamId): void => {
+    state.shared.strain += ROW_WORK
+    if (compareIds(id, after) > 0 && compareIds(id, last) <= 0)
+      replays.keep(id, replays.replayOf(id))
+  }
+  for (pending.first(); pending.valid; pending.next()) keep(pending.id())
+  group.management?.lanes?.each(keep)
+  // An unread job has run before only if it is a retry.
+  for (const { entryId } of stream.trail?.retries.after(group.lastId) ?? [])
+    if (!isSkipped(stream.lineage, name, entryId)) keep(entryId)
   replays.begin({ after, last, replay: newReplay(step) }, finishedTo(group))
 }
 
