@@ -247,6 +247,15 @@ def test_a_step_that_fails_beside_a_wait_fails_the_attempt(runner: Runner, effec
     assert ["ask has failed" in repr(error) for error in runner.failures] == [True, True]
 
 
+def test_a_step_ends_after_a_wait_that_its_failed_handler_has_left(runner: Runner, effects: Effects) -> None:
+    async def handle(job: aio.Job[None]) -> None:
+        slow, failing = effects.slow("slow", 0.8), effects.of("ask", fails=1)
+        await asyncio.gather(job.sleep("nap", 0.3), job.step("slow", slow), job.step("ask", failing))
+
+    runner.run(handle, attempts=2)
+    assert sorted(effects) == ["ask", "ask", "slow"]
+
+
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")
 @pytest.mark.parametrize("way", ["task", "gather", "pool", "thread"])
 def test_an_error_that_nobody_has_looked_at_fails_the_attempt(runner: Runner, effects: Effects, way: str) -> None:

@@ -285,9 +285,8 @@ class Journal:
                 must_run = request.step and not request.failed and answer.empty
                 if not must_run and not (request.HasField("result") and answer.HasField("error")):
                     call.turns.end(call.turn, call.name)
-            if call.is_dropped:
-                return
-        call.answer.set_result(answer)
+            if not call.is_dropped:
+                call.answer.set_result(answer)
 
     def previous_of(self, number: int) -> str:
         return call.previous if (call := self._open.get(number)) else ""
@@ -402,6 +401,7 @@ class Journal:
                 has_lost = not parks and not is_nested and not call.first.HasField("children") and bool(call.previous)
                 if not call.first.step and call.turn.previous is None and (fails or has_lost):
                     call.is_dropped = True
+                    call.turns.wake(call.turn)  # or later calls would wait for its caller
                     if is_nested:
                         _release(call)
         return all(call.is_dropped for call in calls)
