@@ -16,7 +16,9 @@ import {
 } from '../../machine/stream/delivery/notes.ts'
 import { TIME_MAX } from '../../machine/stream/delivery/recurrence.ts'
 import { JOB_FIELDS, REMEMBER_DEFAULT_MS } from '../../machine/stream/jobs/format.ts'
+import { holdsLocation } from '../../machine/stream/jobs/new-job.ts'
 import { hasPassed } from '../../machine/stream/jobs/queue-keys.ts'
+import { decodeRecord, idKeyOf, recordKeyOf } from '../../machine/stream/jobs/record.ts'
 import { isUniqueOrReplaces } from '../../machine/stream/jobs/superseding.ts'
 import { tableKeyOf } from '../../machine/stream/jobs/table/table-key.ts'
 import {
@@ -81,6 +83,17 @@ export class AddedAgain {
     const lost = namesakesIn(stream, queue === key.name, adds)
     for await (const _ of inOrder(lost, QUESTIONS_AT_ONCE, confirm));
     return { ...key, record: { ...record, value: copy } }
+  }
+
+  /** Whether `key` is a string of a lost job's id, which would hide the record of a new job in the table. */
+  async hidesNewJob({ database, name, parent, record }: Placed): Promise<boolean> {
+    if (parent === null || record.value.type !== 'string' || this.#target.level < TABLE_LEVEL)
+      return false
+    const isId = holdsLocation(record.value)
+    const prefix = isId ? idKeyOf(parent, '') : recordKeyOf(parent, '')
+    if (prefix === null || !name.startsWith(prefix) || tableKeyOf(parent) === null) return false
+    if (!isId && decodeRecord(parent, record.value) === null) return false
+    return (await this.#addsTo(database, parent)).has(name.slice(prefix.length))
   }
 
   warnings(): string[] {

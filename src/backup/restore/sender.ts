@@ -285,11 +285,12 @@ export class Sender {
   async #send(whole: Placed, mark?: Mark, from?: QueueForm): Promise<void> {
     const load = this.#load
     const { conflict } = this.#terms
-    if (!(await this.#isMissed(whole))) {
+    const liveStays = from !== undefined || conflict === 'keep' || conflict === 'merge'
+    const hides = liveStays && (await this.#addedAgain?.hidesNewJob(whole)) === true
+    if (hides || !(await this.#isMissed(whole))) {
       this.#changes.needless += 1
       return
     }
-    const liveStays = from !== undefined || conflict === 'keep' || conflict === 'merge'
     const mayHaveNamesakes = liveStays && whole.queue?.isWhole === true && whole.parent !== null
     const own = (liveStays && (await this.#addedAgain?.without(whole))) || whole
     const key = mayHaveNamesakes ? await withoutNamesakes(own, this.#target) : own

@@ -102,15 +102,16 @@ export const TABLES: Cases = {
     await rig.lines('XJOB DEFINE q {} NX')
     await addAll('lost')
     await job('order-7', 'lost', 'TENANTS ', '@tenant bolt')
-    await job('other', 'lost')
+    await rig.lines(`XADD q JOB ${HOUR} * data lost id other`)
     await rig.lines('XREADGROUP GROUP workers w COUNT 1 STREAMS q >')
     await rig.backUp()
-    await rig.lines('DEL q {q}:@jobs {q}:later', 'XJOB DEFINE q {} NX')
+    await rig.lines('DEL q {q}:@jobs {q}:later {q}:id:other {q}:job:other', 'XJOB DEFINE q {} NX')
     await job('other', 'done')
     await finishAll(rig, 'q')
     await addAll('new')
     const { warnings } = await rig.restore('--keys', 'q')
     assert.match(warnings.join(), /q: left out 6 lost jobs whose id was added again/)
+    assert.equal(await stateOf(rig, 'q', 'other'), 'done')
     assert.deepEqual(await dataOf('waiting'), [
       ...['expired lost', 'order-7 lost'],
       ...['running new', 'order-7 new', 'edit new', 'expired new', 'order-7 new'],

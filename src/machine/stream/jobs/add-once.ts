@@ -9,6 +9,7 @@ import { Text } from '../../string/text.ts'
 import { journalsOf } from '../journal/journal.ts'
 import type { JobLocation } from './job-record.ts'
 import { locationReply, locationText } from './location-text.ts'
+import { noteStringAdd } from './namesake-events.ts'
 import { locationIn, type NewJob, periodsOf } from './new-job.ts'
 import { setText } from './queue-keys.ts'
 import { decodeRecord, idKeyOf, recordKeyOf } from './record.ts'
@@ -55,8 +56,9 @@ export function addOnce(
     return array([locationReply(former.first), ONE])
   const added = append()
   if (added.kind !== 'id') return added
+  noteStringAdd({ state, key, at }, id, former, added.id)
   // The former job must not be found again once the strings have expired.
-  if (table !== null) forgetInTable(table, former, at.now)
+  if (table !== null && former !== null) forgetInTable(table, table.find(id), at.now)
   const location: JobLocation = { location: job.location, entryId: added.id }
   const name = locationText(location)
   const { rememberMs, readyAt, takenUntil } = periodsOf(job, at)

@@ -1,20 +1,41 @@
-// What the life of a job means for a record that does not name it (table/namesakes.ts). Only transitions.ts calls these.
+// What the life of a job means for a record that does not name it (table/namesakes.ts).
 
 import { NAMESAKES_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
+import type { Keyspace } from '../../keys/keyspace.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
-import type { StreamId } from '../stream-id.ts'
+import { equalIds, type StreamId } from '../stream-id.ts'
 import { scopedIdOf } from '../tenants/names.ts'
 import { JOB_FIELDS, jobIdOf } from './format.ts'
-import type { JobLocation } from './job-record.ts'
-import { stringsOf } from './records.ts'
+import type { JobLocation, JobRecord } from './job-record.ts'
+import { decodeRecord, recordKeyOf } from './record.ts'
 import { isUniqueOrReplaces } from './superseding.ts'
 import { JobTable, LOOK_MS } from './table/job-table.ts'
-import { namesakesOf, withDeath, withEarlier } from './table/namesakes.ts'
+import { inheritedBy, namesakesOf, withDeath, withEarlier } from './table/namesakes.ts'
 import { newTableRecord, type TableRecord } from './table/table-record.ts'
 
 type OnQueue = Pick<DeliveryStep, 'state' | 'key' | 'at'>
+
+/** A job whose record is a string is about to take `id`. A string has no notes, so the table gets them. */
+export function noteStringAdd(
+  { state, key, at }: OnQueue,
+  id: string,
+  former: TableRecord | null,
+  entryId: StreamId,
+): void {
+  if (at.level < NAMESAKES_LEVEL) return
+  const displaced = stringRecordOf(state, key, id) ?? (former?.isGone ? null : former)
+  if (displaced === null && former === null) return
+  const record = { ...forgottenRecordOf(id, entryId, at.now), addedAt: at.now }
+  record.namesakes = inheritedBy(state, key, record, former, displaced)
+  if (record.namesakes !== null)
+    JobTable.open(state, key, at, at.now + LOOK_MS)?.append(record, former, at.now)
+}
+
+function stringRecordOf(state: Keyspace, queue: string, id: string): JobRecord | null {
+  return decodeRecord(queue, state.peek(recordKeyOf(queue, id) ?? ''))
+}
 
 /** The job `entry` is now at `to`, and no record in the table has followed it. */
 export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocation): void {
@@ -24,7 +45,9 @@ export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocat
   const record = table?.find(id, false, true) ?? null
   if (record === null && to.location === 'dead' && isUniqueOrReplaces(entry))
     recordAgain(queue, entry, to)
-  if (record === null || stringsOf(state, key, id).recordKey !== null) return
+  if (record === null) return
+  const string = stringRecordOf(state, key, id)
+  if (string?.location === to.location && equalIds(string.entryId, to.entryId)) return
   const known = namesakesOf(record, at.now)
   record.namesakes =
     to.location === 'dead'
@@ -63,7 +86,7 @@ export function noteDeathInGroup(
   else table?.rewrite(record, at.now)
 }
 
-/** A group may be so far behind `workers` that the record of its job has expired. */
+/** A record that names no job, and only carries notes. */
 function forgottenRecordOf(id: string, entryId: StreamId, now: Ms): TableRecord {
   const record = newTableRecord(id, { location: 'queue', entryId }, 1, now)
   return { ...record, isGone: true, takenUntil: 0, addedAt: 0 }

@@ -6,7 +6,7 @@ import { withJournals } from '../../../../src/backup/restore/past-journals.ts'
 import { type PastKey, pastKeys } from '../../../../src/backup/restore/past-keys.ts'
 import { placed } from '../../../../src/backup/restore/placement.ts'
 import { reshape } from '../../../../src/backup/restore/reshape.ts'
-import { JOURNAL_LEVEL } from '../../../../src/base/level.ts'
+import { JOURNAL_LEVEL, LEVELS } from '../../../../src/base/level.ts'
 import { slotOfKey } from '../../../../src/base/slot.ts'
 import { Layout } from '../../../../src/broker/jobs/layout.ts'
 import { readGlob } from '../../../../src/machine/glob.ts'
@@ -41,7 +41,7 @@ class Queue extends LoadingShard {
   readonly #homes = new Map<string, string>()
 
   constructor(partitions = 0, now = START) {
-    super(JOURNAL_LEVEL)
+    super(LEVELS.max)
     this.now = now
     this.layout = new Layout('q', partitions)
     if (partitions > 0) this.lines(`XJOB CREATE q ${partitions} {}`)
@@ -244,7 +244,7 @@ test('journals follow their jobs into any number of partitions', t => {
     old.live('old', random, 60)
     live.live('new', random)
     const to = { database: 0, name: 'q', count: live.layout.partitions }
-    live.restore(sent(reshape(old.keys(), to, JOURNAL_LEVEL)))
+    live.restore(sent(reshape(old.keys(), to, LEVELS.max)))
     assert.deepEqual(sorted(live.drain()), sorted(old.cells, live.cells), `seed ${seed}`)
   }
 })
@@ -260,7 +260,7 @@ test('two partitions whose backlogs have equal IDs become one', t => {
       old.add(`${tenant}${n}`, tenant)
       old.signal(`${tenant}${n}`, 'early')
     }
-  live.restore(sent(reshape(old.keys(), { database: 0, name: 'q', count: 0 }, JOURNAL_LEVEL)))
+  live.restore(sent(reshape(old.keys(), { database: 0, name: 'q', count: 0 }, LEVELS.max)))
   assert.deepEqual(sorted(live.drain()), sorted(old.cells))
 })
 
@@ -412,7 +412,7 @@ test('unsent letters are sent when the load is over, from any number of partitio
     })
     for (const { key, entry } of old.read()) old.lines(`XACK ${key} workers ${entry}`)
     const form = { database: 0, name: 'q', count: to }
-    const keys = from === to ? old.keys() : reshape(old.keys(), form, JOURNAL_LEVEL)
+    const keys = from === to ? old.keys() : reshape(old.keys(), form, LEVELS.max)
     const letters = (): string[] =>
       live.layout.keys.flatMap(key => {
         const reply = live.lines(`XJOB LETTERS ${key} ${routeOf(slotOfKey('p'), false)}`)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { type PastKey, pastKeys, queuePartOf } from '../../../../src/backup/restore/past-keys.ts'
 import { placed } from '../../../../src/backup/restore/placement.ts'
 import { reshape } from '../../../../src/backup/restore/reshape.ts'
-import { TENANTS_LEVEL } from '../../../../src/base/level.ts'
+import { LEVELS, TENANTS_LEVEL } from '../../../../src/base/level.ts'
 import { Layout } from '../../../../src/broker/jobs/layout.ts'
 import { payloadOf } from '../../../../src/machine/encoding/rdb/values.ts'
 import { readGlob } from '../../../../src/machine/glob.ts'
@@ -39,7 +39,7 @@ class Queue extends LoadingShard {
   #count = 0
 
   constructor(partitions = 0, now = 1_000_000) {
-    super(TENANTS_LEVEL)
+    super(LEVELS.max)
     this.now = now
     this.layout = new Layout('q', partitions)
     if (partitions > 0) this.lines(`XJOB CREATE q ${partitions} {}`)
@@ -334,7 +334,7 @@ test('a partition that has never had a job gets the settings of its tenants back
     const live = new Queue(count, 2_000_000)
     live.add('new', 'a')
     const to = { database: 0, name: 'q', count }
-    const keys = count === 2 ? old.keys() : (reshape(old.keys(), to, TENANTS_LEVEL) as PastKey[])
+    const keys = count === 2 ? old.keys() : (reshape(old.keys(), to, LEVELS.max) as PastKey[])
     live.restore(sent(keys))
     assert.deepEqual(live.read(live.keyOf('a')), [])
     live.lines(`XJOB TENANT ${live.keyOf('a')} a {"paused":false}`)
@@ -463,7 +463,7 @@ test('with another number of partitions, jobs, ids and limits go where their ten
     old.live('old', random, 60, true)
     live.live('new', random)
     const to = { database: 0, name: 'q', count: live.layout.partitions }
-    const backup = sent(reshape(old.keys(), to, TENANTS_LEVEL) as PastKey[])
+    const backup = sent(reshape(old.keys(), to, LEVELS.max) as PastKey[])
     const known = [...old.entries.keys()].filter(data => old.job(data) !== null)
     const wanted = [...old.unfinished, ...live.unfinished]
     live.done = []

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TABLE_LEVEL } from '../../../../src/base/level.ts'
+import { LEVELS } from '../../../../src/base/level.ts'
 import { mapOf } from '../../../support/delivery/answers.ts'
 import { TableQueue } from '../../../support/delivery/table-queue.ts'
 import { runOf, TEST_LIMITS, withScripts } from '../../../support/scripts.ts'
@@ -15,7 +15,7 @@ const HOUR = 3_600_000
 
 class Queue extends LoadingShard {
   constructor(now: number) {
-    super(TABLE_LEVEL)
+    super(LEVELS.max)
     this.now = now
     this.lines('XJOB DEFINE q {}')
   }
