@@ -52,7 +52,7 @@ for (const [what, open, partitions] of [
       })
   })
 
-test('no late outcome ends the attempt that follows a seek, although both have one number', () => {
+test('no late outcome ends the attempt that follows a seek', () => {
   for (const outcome of [
     done('"late"'),
     RELEASED,
@@ -66,7 +66,7 @@ test('no late outcome ends the attempt that follows a seek, although both have o
     const first = site.nth(worker, 1)
     site.call('seek', { group: 'workers', time: 0 })
     const second = site.nth(worker, 2)
-    assert.deepEqual([first.delivery, second.delivery], [1, 1])
+    assert.deepEqual([first.delivery, second.delivery], [1, 2])
     worker.send({ progress: [{ token: first.token, value: Buffer.from('99') }] })
     worker.finish(first, outcome)
     confirmed(site, worker)
