@@ -39,7 +39,7 @@ type Job[T any] struct {
 	// Tenant is the tenant that the job was added with, if any.
 	Tenant string
 	// IdempotencyKey is a text that no other job has, and that is the same in every attempt. Pass it to a service that
-	// must act only once for this job.
+	// must act only once for this job. It is empty if the node is of release 0.6 or older.
 	IdempotencyKey string
 
 	attempt  *attempt          // nil if a test has made the job

@@ -344,11 +344,20 @@ public final class Jobs {
     tell("event", "failureHook", "queue", job.queue(), "entryId", job.entryId(), "text", error.getMessage());
   }
 
+  /** An older node sends no key. */
+  private static String keyOf(Job<?> job) {
+    try {
+      return job.idempotencyKey();
+    } catch (IllegalStateException none) {
+      return "";
+    }
+  }
+
   private Object handle(Job<JsonNode> job) throws Exception {
     JsonNode wish = job.data();
     tell("event", "started", "queue", job.queue(), "id", job.id(), "entryId", job.entryId(),
         "tenant", job.tenant(), "delivery", job.delivery(), "data", wish, "traceparent", job.fields().get("traceparent"),
-        "idempotencyKey", job.idempotencyKey());
+        "idempotencyKey", keyOf(job));
     with(wish, "progress", job::progress);
     Consumer<JsonNode> hang =
         v -> new CompletableFuture<>().completeOnTimeout(0, v.asLong(), TimeUnit.MILLISECONDS).join();

@@ -4,9 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.slotcast.jobs.Children;
 import io.slotcast.jobs.ChildrenFailedException;
 import io.slotcast.jobs.Job;
+import io.slotcast.jobs.ParkedException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -150,9 +152,18 @@ record Plan(Jobs program, Job<JsonNode> job) {
     return Arrays.asList(first.get(0), first.get(1), valueOf(item.get("winners").get((Integer) first.get(0))));
   }
 
+  private static boolean hasParked(CompletableFuture<?> branch) {
+    Throwable error = branch.isCompletedExceptionally() ? branch.exceptionNow() : null;
+    while (error != null && !(error instanceof ParkedException)) error = error.getCause();
+    return error != null;
+  }
+
   private Object together(JsonNode items) throws Exception {
     var branches = items.valueStream().map(item -> branch(() -> valueOf(item))).toList();
-    CompletableFuture.allOf(branches.toArray(CompletableFuture[]::new)).get();
+    CompletableFuture.allOf(branches.toArray(CompletableFuture[]::new)).exceptionally(_ -> null).join();
+    // Of several errors, allOf throws the first in its list, so the manual asks to put the waits last.
+    var waitsLast = branches.stream().sorted(Comparator.comparing(Plan::hasParked));
+    CompletableFuture.allOf(waitsLast.toArray(CompletableFuture[]::new)).get();
     return branches.stream().map(CompletableFuture::join).toList();
   }
 }

@@ -32,6 +32,8 @@ public interface Job<T> {
   /**
    * Returns a text that no other job has, and that is the same in every attempt. Pass it to a service that must act
    * only once for this job.
+   *
+   * @throws IllegalStateException if the node is of release 0.6 or older
    */
   default String idempotencyKey() {
     throw new UnsupportedOperationException(getClass().getName() + " has no idempotency key: use TestJob in tests");
