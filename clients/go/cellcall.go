@@ -14,8 +14,12 @@ import (
 	"slotcast/internal/testjob"
 )
 
-// The nth pause of a run takes this time divided by n, so that 1,000 parallel steps pause for less than 100 ms.
-const firstPause = 10 * time.Millisecond
+const (
+	// The nth pause since a call began takes this time divided by n, so that 1,000 parallel steps pause for 75 ms.
+	firstPause = 10 * time.Millisecond
+	// So many earlier pauses of the run count as one more, which bounds the pauses of a long run to about a second.
+	earlierPausesPerStep = 20
+)
 
 // cellCall is one call of a handler for a cell. That of a step is in the context of the step's function.
 type cellCall struct {
@@ -28,13 +32,13 @@ type cellCall struct {
 	stoppedBy atomic.Pointer[error]
 
 	// The other fields need the worker's lock.
-	answersBefore, endsBefore int       // the counts of the journal when the call began
-	lastAnswered              *cellCall // among the calls inside this step
-	answerNumber              int       // of its final answer
-	previous                  string    // at the time of its final answer
-	after, turn               chan struct{}
-	hasAsked, isReplayed      bool
-	hasEnded                  bool // it is a step whose result or error stands for all calls inside it
+	answersBefore, endsBefore, pausesBefore int       // the counts of the journal when the call began
+	lastAnswered                            *cellCall // among the calls inside this step
+	answerNumber                            int       // of its final answer
+	previous                                string    // at the time of its final answer
+	after, turn                             chan struct{}
+	hasAsked, isReplayed                    bool
+	hasEnded                                bool // it is a step whose result or error stands for all calls inside it
 }
 
 // source is the key of the running step in a context.
@@ -98,7 +102,7 @@ func (j *journal) begin(c *cellCall) error {
 	}
 	j.calls++
 	j.running[c] = true
-	c.number, c.answersBefore, c.endsBefore = j.calls, j.answers, j.ends
+	c.number, c.answersBefore, c.endsBefore, c.pausesBefore = j.calls, j.answers, j.ends, j.pauses
 	return nil
 }
 
@@ -127,7 +131,8 @@ func (c *cellCall) awaitTurn() {
 	var pause time.Duration
 	j.attempt.worker.mu.Lock()
 	if j.ends > c.endsBefore && !j.lastEnded.isWithin(c) {
-		if pause = firstPause/(j.pauses+1) - time.Since(j.endedAt); pause > 0 {
+		n := 1 + j.pauses - c.pausesBefore + c.pausesBefore/earlierPausesPerStep
+		if pause = firstPause/time.Duration(n) - time.Since(j.endedAt); pause > 0 {
 			j.pauses++
 		}
 	}

@@ -47,7 +47,7 @@ type journal struct {
 	ends         int           // how many calls have had their turn
 	lastEnded    *cellCall
 	endedAt      time.Time
-	pauses       time.Duration // their number
+	pauses       int
 
 	parked      []string // the names that have got the answer `park`
 	parkedAt    time.Time

@@ -250,6 +250,12 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     return journal().<List<R>, RuntimeException>call(name, call::run);
   }
 
+  List<Thread> threads() {
+    synchronized (threads) {
+      return List.copyOf(threads);
+    }
+  }
+
   private Journal journal() {
     synchronized (threads) {
       if (journal == null) {

@@ -2,18 +2,26 @@
 
 package io.slotcast.jobs;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Any thread may use it. */
 final class CallOrder {
-  /** The nth pause of a run takes this time divided by n, so that 1,000 parallel steps pause for less than 100 ms. */
+  /** The nth pause since a call began takes this time divided by n, so that 1,000 parallel steps pause for 75 ms. */
   private static final long FIRST_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+  /** So many earlier pauses of the run count as one more, which bounds the pauses of a long run to about a second. */
+  private static final int EARLIER_PAUSES_PER_STEP = 20;
+  /** A thread that is still busy stretches a pause to at most this many times its length. */
+  private static final int STRETCH_MAX = 25;
 
   /** That of the journal. */
   private final Object lock;
+  private final Supplier<List<Thread>> handlerThreads;
   private int answers;
   /** Among the calls outside of all steps. */
   private @Nullable CellCall lastAnswered;
@@ -23,7 +31,8 @@ final class CallOrder {
   private long endedAt;
   private int pauses;
 
-  CallOrder(Object lock) {
+  CallOrder(Object lock, Supplier<List<Thread>> handlerThreads) {
+    this.handlerThreads = handlerThreads;
     this.lock = lock;
   }
 
@@ -31,6 +40,7 @@ final class CallOrder {
     synchronized (lock) {
       call.answersBefore = answers;
       call.endsBefore = ends;
+      call.pausesBefore = pauses;
     }
   }
 
@@ -56,22 +66,36 @@ final class CallOrder {
     }
   }
 
-  /** Its pause lets the thread before it complete its future. An interrupt does not shorten it. */
+  /**
+   * Its pause lets the thread before it complete its future, and the handler reach {@code anyOf}, which takes the first
+   * in its list if several are complete. An interrupt does not shorten it.
+   */
   void awaitTurn(CellCall call) {
     if (call.after == null) return;
     call.after.join();
-    long until;
+    var watched = new ArrayList<>(handlerThreads.get());
+    long since;
+    long pause;
     synchronized (lock) {
-      until = endedAt + FIRST_PAUSE_NANOS / (pauses + 1);
-      if (ends == call.endsBefore || lastEnded.isWithin(call) || until - System.nanoTime() <= 0) return;
-      pauses++;
+      if (ends == call.endsBefore || lastEnded.isWithin(call)) return;
+      since = endedAt;
+      pause = FIRST_PAUSE_NANOS / (1 + pauses - call.pausesBefore + call.pausesBefore / EARLIER_PAUSES_PER_STEP);
+      if (System.nanoTime() - since < pause) pauses++;
+      watched.add(lastEnded.thread);
     }
+    if (call.inside != null) watched.add(call.inside.thread);
     boolean wasInterrupted = false;
-    while (until - System.nanoTime() > 0) {
+    for (long age; (age = System.nanoTime() - since) < pause * STRETCH_MAX; ) {
+      if (age >= pause && watched.stream().noneMatch(CallOrder::isBusy)) break;
       wasInterrupted |= Thread.interrupted();
-      LockSupport.parkNanos(until - System.nanoTime());
+      LockSupport.parkNanos(age < pause ? pause - age : pause / 4);
     }
     if (wasInterrupted) Thread.currentThread().interrupt();
+  }
+
+  private static boolean isBusy(Thread thread) {
+    Thread.State state = thread.getState();
+    return thread != Thread.currentThread() && (state == Thread.State.RUNNABLE || state == Thread.State.BLOCKED);
   }
 
   /** Passes the turn on, just before the handler gets what the call returns. */

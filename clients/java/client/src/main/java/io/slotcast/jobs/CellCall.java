@@ -17,6 +17,7 @@ final class CellCall {
   /** The counts of the {@link CallOrder} when the call began. */
   int answersBefore;
   int endsBefore;
+  int pausesBefore;
   /** The number of its final answer, and what {@code previous} was at that time. */
   int answerNumber;
   String previous = "";

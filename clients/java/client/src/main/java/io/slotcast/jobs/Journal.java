@@ -36,7 +36,7 @@ final class Journal {
   private final Json json;
   /** The step whose function runs in this thread, or has started it. */
   private final ThreadLocal<@Nullable CellCall> enclosing = new InheritableThreadLocal<>();
-  private final CallOrder order = new CallOrder(this);
+  private final CallOrder order;
 
   // The journal's own lock guards these fields.
   private final StepErrors errors = new StepErrors();
@@ -62,6 +62,7 @@ final class Journal {
     this.attempt = attempt;
     this.host = host;
     this.json = json;
+    order = new CallOrder(this, attempt::threads);
   }
 
   /** What one call of the handler does. */

@@ -288,6 +288,24 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   }
 
   @Test
+  void aRaceKeepsItsWinnerWhileTheHandlerIsSlowToReachAnyOf() throws InterruptedException {
+    start(job -> {
+      var loser = CompletableFuture.supplyAsync(() -> job.waitFor("loser", String.class), THREADS);
+      var winner = CompletableFuture.supplyAsync(() -> job.waitFor("winner", String.class), THREADS);
+      while (!winner.isDone()) Thread.onSpinWait();
+      for (long end = System.nanoTime() + 30_000_000; System.nanoTime() < end; ) Thread.onSpinWait();
+      return CompletableFuture.anyOf(loser, winner).join();
+    });
+    var frame = JobServiceWorkResponse.newBuilder();
+    for (CellRequest request : List.of(requests.take(), requests.take())) {
+      var answer = value("\"" + request.getName() + "\"").setToken("t").setCall(request.getCall());
+      frame.addCells(request.getName().equals("winner") ? 0 : frame.getCellsCount(), answer);
+    }
+    call.onNext(frame.build());
+    assertEquals("\"winner\"", result());
+  }
+
+  @Test
   void aVirtualThreadIsInsideTheStepThatHasStartedIt() throws InterruptedException {
     start(job -> job.step("outer", Object.class,
         () -> CompletableFuture.runAsync(() -> job.sleep("nap", HOUR), THREADS).join()));
