@@ -2,8 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STEP_ERRORS_LEVEL } from '../../src/base/level.ts'
+import { PRESENT } from './build.ts'
+import { Cluster } from './cluster.ts'
 import { HandlerSite } from './job-handlers.ts'
 import { crashAll } from './pop-faults.ts'
+import { Prng } from './prng.ts'
+import { PLAIN_KNOBS } from './scenario.ts'
+import { Scheduler } from './scheduler.ts'
 
 const SETTINGS = { backoffMs: [10, 10], maxDeliveries: 10 }
 const FAILED = { kind: 'failed', reason: 'on purpose' }
@@ -156,6 +162,13 @@ test('a wait stands while a step runs, may end meanwhile, and otherwise parks af
   assert.deepEqual(library.ask([], 6_000), ['never park'])
 })
 
+test('a wait that has stood for long enough does not cut a branch off between two steps', () => {
+  const { library } = begin('between steps')
+  library.ask([{ name: 'never', kind: 'signal' }, { name: 'long' }], 29_900)
+  assert.deepEqual(library.ask(result('long'), 200), ['long value'])
+  assert.deepEqual(library.ask(steps('next')), ['next empty', 'never park'])
+})
+
 test('a wait alone, or inside the only running step, parks at once', () => {
   const { library } = begin('at once')
   library.ask(steps('outer'))
@@ -178,4 +191,18 @@ test('a late branch gets one more run, in which the wait stands longer', () => {
   library.worker.finish(library.job, { kind: 'parked', cells: ['go'] })
   site.pass(5_000)
   assert.equal(library.worker.jobs.length, 2)
+})
+
+test('at cluster version 16, a step that fails after its job has begun to park uses up an attempt', () => {
+  const cluster = new Cluster(new Scheduler(), new Prng('16'), PLAIN_KNOBS)
+  const helloOf = (...args) => ({ ...PRESENT.helloOf(...args), levelMax: STEP_ERRORS_LEVEL - 1 })
+  for (const machine of cluster.machines) machine.installed = { ...PRESENT, helloOf }
+  const site = new HandlerSite('version 16', cluster)
+  const library = new Library(site, { settings: { ...SETTINGS, maxDeliveries: 1 } })
+  site.start('a')
+  library.nextRun()
+  library.ask(steps('card'))
+  const caught = [{ name: 'card', error: ERROR, previous: '' }]
+  library.worker.finish(library.job, { kind: 'released', delayMs: 0, caught })
+  site.reaches('a', 'dead')
 })

@@ -48,6 +48,8 @@ export class Branches {
   /** These times are monotonic. */
   #lingersUntil: Ms = 0
   #standsUntil: Ms = 0
+  /** After `#standsUntil`, a branch that is between two steps has until then to begin the next one. */
+  #parksAt: Ms = 0
   #looksAt: Ms = 0
   #lookMs = LOOK_MS_MIN
   /** How long a branch has taken in an earlier run; 0: none has come too late. */
@@ -103,6 +105,7 @@ export class Branches {
       const { deadline } = this.#attempt
       const leftMs = deadline === 0 ? Infinity : deadline - this.#host.commands.ports.clock.now()
       this.#standsUntil = this.#now + Math.min(STANDS_MS_MAX, leftMs / 2)
+      this.#parksAt = this.#standsUntil + Math.min(LINGER_MS, leftMs / 4)
       this.#lookMs = LOOK_MS_MIN
       this.#looksAt = this.#now + LOOK_MS_MIN
     }
@@ -148,11 +151,16 @@ export class Branches {
   #mustPark(): boolean {
     if (this.#hasParked || !this.#attempt.isLeased) return true
     if (this.order.busyCount > 0) return false
-    if (this.#now >= this.#standsUntil) return true
-    if (this.#now < this.#lingersUntil) return false
+    if (this.#now >= this.#parksAt) return true
+    if (this.#now < this.#lingersUntil) return this.#now >= this.#standsUntil && this.#hasFreeStep
+    return this.#now >= this.#standsUntil || !this.#hasFreeStep
+  }
+
+  /** Whether a step runs that has no wait inside it. Its end lets the job run again. */
+  get #hasFreeStep(): boolean {
     const around = new Set(this.#waits.values().flatMap(({ within }) => within))
     const blocked = [...around].filter(name => this.order.find(name)?.phase === 'running')
-    return blocked.length === this.order.runningCount
+    return blocked.length < this.order.runningCount
   }
 
   #watch(): void {
@@ -162,12 +170,15 @@ export class Branches {
       return
     }
     const now = this.#now
-    const times = [this.#looksAt, this.#lingersUntil, this.#standsUntil].filter(at => at > now)
+    const all = [this.#looksAt, this.#lingersUntil, this.#standsUntil, this.#parksAt]
+    const times = all.filter(at => at > now)
     this.#stopTimer ??= this.#host.commands.after(
       times.reduce((a, b) => Math.min(a, b), now + LOOK_MS_MAX) - now,
       () => {
         this.#stopTimer = null
-        if (this.#now >= this.#looksAt && !this.#mustPark()) this.#look()
+        // Slow looks may overlap without end, and would then keep the job from parking.
+        const mayLook = this.#now >= this.#looksAt && this.#now < this.#standsUntil
+        if (mayLook && !this.#mustPark()) this.#look()
         this.#resume()
       },
     )

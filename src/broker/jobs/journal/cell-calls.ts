@@ -104,13 +104,25 @@ export class CellCalls {
     if (asksForRetry) warnOfKeptError(held, outcome)
     const errors = { ...outcome, outlasted: isFailure ? outlastedBy(uses, outcome) : [] }
     if (!hasErrors(errors)) return false
-    const counted = outcome.kind === 'failed' && hasTriedNothing(uses, outcome) ? RELEASED : outcome
+    const counted = this.#countedAs(outcome, uses)
     this.#outcomeCount += 1
     this.#afterErrors(held, errors, 0, refusal => {
       this.#outcomeCount -= 1
       finish(refusal === null ? counted : { kind: 'failed', reason: refusal.text })
     })
     return true
+  }
+
+  #countedAs(outcome: Outcome, uses: CellUses | null): Outcome {
+    if (outcome.kind === 'failed') return hasTriedNothing(uses, outcome) ? RELEASED : outcome
+    const [lost] = outcome.kind === 'released' ? (outcome.caught ?? []) : []
+    if (!lost?.error.length || this.#host.commands.ports.directory.map().level >= STEP_ERRORS_LEVEL)
+      return outcome
+    // Without its error the next run would do the same, and the job would never use up its attempts.
+    return {
+      kind: 'failed',
+      reason: `the step ${JSON.stringify(lost.name)} has failed beside a wait`,
+    }
   }
 
   #afterErrors(
