@@ -8,6 +8,10 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { until } from '../support/until.ts'
 
 const OPTIONS = { backoffMs: [10, 10], maxDeliveries: 2, onFailure: () => {} }
+/** A wait that stands beside an idle handler has parked its job by then. */
+const SLOW_MS = 600
+
+const raceOf = job => Promise.race([job.waitFor('never'), job.step('winner', () => {})])
 
 /** Each gets a queue, `ran` to note an effect and learn how often it has happened, and the list of the effects. */
 const CASES = {
@@ -47,6 +51,72 @@ const CASES = {
       return [first, second]
     })
     assert.deepEqual(result, ['timeout', 'limit'])
+  },
+
+  async 'a wait that has lost a race does not park a handler that returns much later'({ run }) {
+    const result = await run(async job => {
+      await raceOf(job)
+      return await delay(SLOW_MS, 'done')
+    })
+    assert.equal(result, 'done')
+  },
+
+  async 'a wait that has lost a race does not hide a later error'({ run }) {
+    const handler = async job => {
+      await raceOf(job)
+      await delay(SLOW_MS)
+      throw new UnrecoverableError('broken')
+    }
+    await assert.rejects(run(handler), { why: 'dead' })
+  },
+
+  async 'a wait that has lost a race inside a slow step does not park that step'({ run }) {
+    const work = job => raceOf(job).then(() => delay(SLOW_MS, 'done'))
+    assert.equal(await run(job => job.step('outer', () => work(job))), 'done')
+  },
+
+  async 'a wait that has lost a race does not park a job whose middleware is slow'({
+    address,
+    queue,
+  }) {
+    const handle = (_job, next) => next().then(() => delay(SLOW_MS))
+    await queue.add(null, { id: 'a', keepResult: true })
+    const client = await connect(address, { middleware: [{ handle }] })
+    client.queue(queue.name).work(job => raceOf(job).then(() => 'done'))
+    const result = await queue.wait('a', { waitMs: 30_000 }).finally(() => client.close())
+    assert.equal(result, 'done')
+  },
+
+  async 'a wait that is awaited only later does not hide an error before that'({ run }) {
+    const handler = async job => {
+      const approval = job.waitFor('never')
+      await delay(SLOW_MS).then(() => Promise.reject(new UnrecoverableError('broken')))
+      await approval
+    }
+    await assert.rejects(run(handler), { why: 'dead' })
+  },
+
+  async 'a step whose error is replaced at once runs again, although another branch goes on'({
+    run,
+    ran,
+    effects,
+  }) {
+    await run(job => {
+      const { promise, resolve } = Promise.withResolvers()
+      const failing = (name, after) =>
+        job
+          .step(name, () => Promise.resolve(after).then(() => assert.ok(ran(name) > 1)))
+          .catch(error => {
+            throw new Error(`${name}: ${error.message}`)
+          })
+      const first = failing('a').finally(resolve)
+      const second = failing('b', promise)
+      const other = job
+        .step('c', () => second.catch(() => {}))
+        .then(() => job.step('d', () => ran('d')))
+      return Promise.all([first, second, other])
+    })
+    assert.deepEqual(effects.sort(), [...'aabbd'])
   },
 
   async 'a race of branches keeps its winner, also with large results'({ run, ran, effects }) {
@@ -161,7 +231,8 @@ const CASES = {
 
 test('branches, races and caught errors', { timeout: 120_000, concurrency: true }, t =>
   LocalCluster.run({ nodes: 1 }, async cluster => {
-    const client = await connect(cluster.grpcAddress(1), { connectMs: 10_000 })
+    const address = cluster.grpcAddress(1)
+    const client = await connect(address, { connectMs: 10_000 })
     const runs = Object.entries(CASES).map(([title, check], n) => {
       const queue = client.queue(`q${n}`)
       const effects = []
@@ -171,7 +242,7 @@ test('branches, races and caught errors', { timeout: 120_000, concurrency: true 
         await queue.add(null, { id: 'a', keepResult: true, ...options })
         return await queue.wait('a', { waitMs: 30_000 })
       }
-      return t.test(title, () => check({ client, queue, ran, run, effects }))
+      return t.test(title, () => check({ address, client, queue, ran, run, effects }))
     })
     await Promise.all(runs)
     await client.close()

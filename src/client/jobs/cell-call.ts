@@ -16,6 +16,8 @@ export class CellCall {
   /** The handler has awaited its promise, or has attached something to it. */
   isObserved = false
   hasAsked = false
+  /** The handler has ended without it, so it cannot park the job any more. */
+  isAbandoned = false
   /** The name of a cell for which a call inside it has parked. */
   parkedFor: string | null = null
   readonly #scope: Scope

@@ -10,6 +10,9 @@ import { restoreError } from './recorded-error.ts'
 import { type CallError, StepErrors } from './step-errors.ts'
 import { isThrown, walkCauses } from './thrown.ts'
 
+/** Code that has outlasted a wait gets more time than a late call, since it may be slower in the next run. */
+const OUTLASTING_MS = 1_000
+
 /** The steps whose functions are running here, outermost first. */
 const enclosing = new AsyncLocalStorage<{ journal: Journal; steps: readonly CellCall[] }>()
 
@@ -52,6 +55,8 @@ export class Journal {
   readonly #changed: () => void
   /** The names of the cells that have got the answer `park`. */
   readonly #parkedFor: string[] = []
+  /** Those calls, and whether each was awaited by then. */
+  readonly #parkedCalls: { readonly call: CellCall; readonly wasObserved: boolean }[] = []
   readonly #outermost: Scope = { last: '', endedCount: 0 }
   /** The calls that have not ended, by their numbers. The promises never reject. */
   readonly #running = new Map<number, readonly [CellCall, Promise<unknown>]>()
@@ -59,7 +64,10 @@ export class Journal {
   readonly #failed: CallError[] = []
   /** The errors that end the attempt. */
   readonly #thrown: unknown[] = []
+  /** A call that has failed beside others in this turn, if none has begun since. */
+  #justFailed: CallError | null = null
   #calls = 0
+  #hasEnded = false
   /** A step has ended after the job began to park. */
   #runsAgain = false
   /** When the handler got its first `Parked`, by `performance.now()`. */
@@ -101,10 +109,11 @@ export class Journal {
   call<T>(name: string, kind: CellKind, run: (ask: Ask, call: CellCall) => Promise<T>): Promise<T> {
     const around = enclosing.getStore()
     this.#calls += 1
+    this.#justFailed = null
     const within = around?.journal === this ? around.steps : []
     const call = new CellCall(this.#calls, name, kind, within, this.#outermost)
     const [awaited] = this.#parkedFor
-    if (awaited !== undefined) this.#noteRefusal(awaited)
+    if (awaited !== undefined) this.#noteLate(awaited, 0)
     const result =
       awaited === undefined
         ? run(question => this.#ask(call, question), call)
@@ -113,17 +122,57 @@ export class Journal {
       () => this.#running.delete(call.number),
       error => {
         this.#running.delete(call.number)
-        if (!comesFromParked(error)) this.#failed.push({ call, error })
+        if (!comesFromParked(error)) this.#noteFailure({ call, error })
       },
     )
     this.#running.set(call.number, [call, ended])
     return ObservedPromise.of(call, result)
   }
 
-  #noteRefusal(cell: string): void {
+  #noteFailure(failure: CallError): void {
+    const { previous, within } = failure.call
+    this.#failed.push(failure)
+    if (previous === '' && this.#running.size <= within.length) return
+    this.#justFailed = failure
+    process.nextTick(() => {
+      this.#justFailed = null
+    })
+  }
+
+  /**
+   * Code that throws as soon as it gets an error has not gone on past it, although the call of another branch records it.
+   *
+   * @param step null: the handler has thrown
+   */
+  #noteThrown(thrown: unknown, step: CellCall | null): void {
+    const failure = this.#justFailed
+    if (!failure?.call.isObserved || this.#parkedFor.length > 0) return
+    if (step === null || failure.call.within.includes(step))
+      this.errors.noteReplaced(failure.error, thrown)
+  }
+
+  /**
+   * A function that ends well after `Parked` may never have seen it, because the wait had lost a race or was not
+   * awaited yet. It then gets another run like a late branch, or the job would wait for what nobody needs.
+   *
+   * @param step null: the handler has ended
+   */
+  #noteOutlasting(thrown: Thrown | null, step: CellCall | null): void {
+    if (this.#parkedFor.length === 0 || this.#runsAgain) return
+    if (thrown !== null && comesFromParked(thrown.error)) return
+    const parked = this.#parkedCalls.filter(
+      ({ call }) => step === null || call.within.includes(step),
+    )
+    const isIgnored = parked.every(
+      ({ call, wasObserved }) => call.previous !== '' || (thrown !== null && !wasObserved),
+    )
+    if (parked.length > 0 && isIgnored) this.#noteLate(this.#parkedFor[0] as string, OUTLASTING_MS)
+  }
+
+  #noteLate(cell: string, marginMs: number): void {
     if (this.#isInParkingTurn || !this.#mayBeLate) return
     this.#mayBeLate = false
-    const after = durationOf(Math.ceil(performance.now() - this.#parkedAt))
+    const after = durationOf(Math.ceil(performance.now() - this.#parkedAt) + marginMs)
     this.late = { token: this.#token, cell, after }
     this.#changed()
   }
@@ -145,6 +194,7 @@ export class Journal {
       return stored
     } catch (error) {
       if (this.#closedBy !== null || comesFromParked(error)) throw error
+      this.#noteThrown(error, step)
       await this.#ask(step, { $case: 'step', value: true }, true)
       this.#noteEndOf(step)
       this.errors.noteNew(step, error)
@@ -165,12 +215,16 @@ export class Journal {
     const isForgotten = (call: CellCall): boolean => !call.isObserved && call.within.includes(step)
     try {
       const result = await enclosing.run({ journal: this, steps: [...step.within, step] }, work)
+      this.#noteOutlasting(null, step)
       // No later run would make these calls again, so their errors fail this step.
       if (this.#calls > step.number) await this.#awaitAll(isForgotten)
       const unseen = this.#failed.find(({ call }) => isForgotten(call))
       if (unseen === undefined) return result
       for (const { call } of this.#failed) call.isObserved ||= isForgotten(call)
       throw unseen.error
+    } catch (error) {
+      this.#noteOutlasting({ error }, step)
+      throw error
     } finally {
       throwIfParked()
     }
@@ -191,7 +245,13 @@ export class Journal {
    * @returns the error with which the attempt fails; null: it parks, or is done
    */
   async settle(thrown: Thrown | null): Promise<Thrown | null> {
+    // Middleware lets this be called again.
+    const isFirst = !this.#hasEnded
+    this.#hasEnded = true
+    if (isFirst && thrown !== null) this.#noteThrown(thrown.error, null)
     const fails = thrown !== null && (!this.isParked || this.errors.behind(thrown.error).length > 0)
+    if (isFirst && !fails && !this.#running.values().some(([{ kind }]) => kind === 'step'))
+      this.#noteOutlasting(thrown, null)
     const losers = new Set(
       this.#running
         .values()
@@ -201,6 +261,7 @@ export class Journal {
     const matters = (call: CellCall): boolean =>
       call.kind === 'step' || (!fails && (call.kind === 'children' || !losers.has(call)))
     await this.#awaitAll(matters)
+    for (const [call] of this.#running.values()) call.isAbandoned = true
     const unseen = this.#failed.find(({ call }) => !call.isObserved) ?? null
     const failure = this.#fatal ?? (fails ? thrown : unseen)
     if (failure !== null) this.#thrown.push(failure.error)
@@ -244,6 +305,9 @@ export class Journal {
       throw endsAttempt ? this.#closeFor(error) : error
     }
     if (answer.$case === 'park') {
+      // A job that parks must still name all its waits.
+      if (call.isAbandoned && this.#parkedFor.length === 0) throw new Parked(name)
+      this.#parkedCalls.push({ call, wasObserved: call.isObserved })
       if (this.#parkedFor.push(name) === 1) this.#parkedAt = performance.now()
       this.#isInParkingTurn = true
       // A tick that a promise's reaction asks for runs once no reaction is left.

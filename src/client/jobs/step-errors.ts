@@ -16,6 +16,8 @@ export class StepErrors {
   /** Those that the broker has not been told, with what it will be told. */
   readonly #pending = new Map<CallError, Buffer>()
   readonly #recorded = new Set<CallError>()
+  /** The errors of calls, by what was thrown in their place without naming them as its cause. */
+  readonly #replaced = new Map<unknown, unknown>()
 
   get hasPending(): boolean {
     return this.#pending.size > 0
@@ -34,6 +36,11 @@ export class StepErrors {
     const entry = { call, error }
     this.#all.push(entry)
     this.#recorded.add(entry)
+  }
+
+  /** `thrown` counts as having the cause `error`, unless it has another error of a call as its cause. */
+  noteReplaced(error: unknown, thrown: unknown): void {
+    if (this.behind(thrown).length === 0) this.#replaced.set(thrown, error)
   }
 
   /** The end of a step stands for all that has happened inside it. */
@@ -61,14 +68,17 @@ export class StepErrors {
   behind(thrown: unknown, step: CellCall | null = null): CallError[] {
     const found: CallError[] = []
     if (this.#all.length === 0) return found
-    walkCauses(thrown, each => {
-      const entry = this.#all.findLast(
+    const entryOf = (wanted: unknown): CallError | undefined =>
+      this.#all.findLast(
         ({ call, error }) =>
-          Object.is(error, each) && (step === null || call.within.includes(step)),
+          Object.is(error, wanted) && (step === null || call.within.includes(step)),
       )
+    walkCauses(thrown, each => {
+      const entry =
+        entryOf(each) ?? (this.#replaced.has(each) ? entryOf(this.#replaced.get(each)) : undefined)
       if (entry === undefined) return true
       found.push(entry)
-      for (const inner of this.behind(each, entry.call)) found.push(inner)
+      for (const inner of this.behind(entry.error, entry.call)) found.push(inner)
       return false
     })
     return found
