@@ -5,6 +5,7 @@
 
 import type { Ms } from '../../../base/types.ts'
 import type { Group } from '../groups/group.ts'
+import { assertCounts } from '../jobs/invariants.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, type StreamId } from '../stream-id.ts'
 import { refillDrained } from '../tenants/window.ts'
@@ -78,6 +79,7 @@ export function alarmAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
 /** @param group the one that the command has changed, if any */
 export function trimAndReschedule(step: DeliveryStep, group: Group | null = null): void {
   const { state, key, stream, at, budget } = step
+  assertCounts(stream, group)
   if (group !== null) state.alarms.advance(key, groupAlarmAt(group, at.now, at.electedAt))
   if (stream.delivery === null) return
   trim(step)

@@ -10,6 +10,7 @@
 //              ID before and last ID of further ones that are skipped
 //   tenants := 1, list of tenants (tenant.ts)
 
+import { assert } from '../../../base/assert.ts'
 import type { Reader } from '../../../base/bytes.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
@@ -149,6 +150,7 @@ export class Turns {
 
   countRow(tenant: Tenant, change: number): void {
     tenant.rowCount += change
+    assert(tenant.rowCount >= 0, 'a job leaves only the tenant that it has come to')
     if (change > 0) return
     this.drained.add(tenant.name)
     if (tenant.isEmpty) this.#file(tenant)
@@ -159,11 +161,13 @@ export class Turns {
     else if (tenant.line.seek(id)) tenant.line.remove()
     if (change < 0) this.drained.add(tenant.name)
     this.linedCount += change
+    assert(this.linedCount >= tenant.line.size, 'each job in a line is counted')
     this.#file(tenant)
   }
 
   countRunning(tenant: Tenant, change: number): void {
     tenant.running += change
+    assert(tenant.running >= 0, 'a job ends for the tenant that it has started for')
     this.#file(tenant)
   }
 
@@ -173,6 +177,7 @@ export class Turns {
     if (change > 0) tenant.retries.add(id, false, time)
     else tenant.retries.remove(id, false, time)
     tenant.retryCount += change
+    assert(tenant.retryCount >= 0, 'a retry belongs to the tenant whose job has failed')
     if (tenant.retryCount === 0) tenant.retries = null
     this.#file(tenant)
   }
@@ -281,6 +286,9 @@ export class Turns {
   /** Notes that the job of `next` starts. Its delivery must follow, and files its tenant. */
   charge(): void {
     const tenant = this.#eligible.at(0) as Tenant
+    const { pausedUntil, concurrency } = tenant.limits
+    assert(pausedUntil <= this.#now, 'a paused tenant starts no job')
+    assert(concurrency === 0 || tenant.running < concurrency, 'a tenant stays within its limit')
     this.#clock = Math.max(this.#clock, tenant.turn)
     this.#giveTurn(tenant)
     tenant.debt = afterDeliveries(tenant.debt, tenant.limits, this.#now, 1)
