@@ -9,6 +9,7 @@ import {
   mayBeDeleted,
   mayBeDeletedWithQueue,
   mayBeLost,
+  mayBeSuperseded,
   mayPass,
   precedes,
   revivalsOf,
@@ -52,7 +53,11 @@ export function debtsOf(queue: QueueHistory, groups: readonly string[]): Debt[] 
       .creationsOf(group)
       .filter(each => queue.deletionsOf(group).every(call => call.end < each.begin))
     const seeks = queue.seeksOf(group)
+    const leavesDead = queue
+      .callsOf('redrive')
+      .some(call => call.group === group && call.result?.superseded > 0)
     return jobs.flatMap(job => {
+      if (leavesDead && mayBeSuperseded(queue, job, Infinity)) return []
       if (group !== WORKERS && !creations.some(each => isKeptFor(queue, job, each))) return []
       const passedAt = Math.max(-1, ...seeks.filter(s => mayPass(queue, s, job)).map(s => s.end))
       const replays = seeks.filter(

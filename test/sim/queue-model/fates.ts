@@ -80,11 +80,30 @@ export function mayBeDeletedWithQueue(queue: QueueHistory, job: Job, by: number)
   return queue.callsOf('delete').some(call => overlaps(call, { begin: job.add.begin, end: by }))
 }
 
+/** A removal by `id` also ends the earlier jobs of that id. */
+function mayEndNamesake({ byId, job: named, result, end }: Call, job: Job): boolean {
+  return byId === true && named?.id === job.id && result !== false && job.add.begin <= end
+}
+
+/** Whether a retry may leave the job dead, because a newer one has taken its id with `unique` or `replace`. */
+export function mayBeSuperseded(queue: QueueHistory, job: Job, by: number): boolean {
+  const newer = queue.jobs.filter(
+    each =>
+      each.id === job.id &&
+      each !== job &&
+      mayBeAdded(each) &&
+      each.add.begin <= by &&
+      !precedes(each, job),
+  )
+  return job.id !== '' && newer.some(each => (each.option ?? job.option) !== null)
+}
+
 /** Whether a call that the manual describes as deleting the job may have come by that time. */
 export function mayBeDeleted(queue: QueueHistory, job: Job, by: number): boolean {
   return (
     mayBeDeletedWithQueue(queue, job, by) ||
     changesOf(queue, job, 'remove', 'cancel').some(call => call.begin <= by) ||
+    queue.callsOf('remove').some(call => call.begin <= by && mayEndNamesake(call, job)) ||
     queue.jobs.some(
       later =>
         mayBeReplacedBy(job, later) &&

@@ -11,6 +11,7 @@ import {
   mayBeDeleted,
   mayBeDeletedWithQueue,
   mayBeDone,
+  mayBeSuperseded,
   precedes,
   stateOf,
   subjectsOf,
@@ -196,6 +197,8 @@ function mayFail(queue: QueueHistory, call: Call): boolean {
   if (partitions !== undefined && mayRefusePartitions(queue, call)) return true
   // The group may not exist.
   if (method === 'XINFO' || (method === 'list' && error?.reason === 'NOGROUP')) return true
+  if (error?.reason === 'JOB_SUPERSEDED')
+    return subjectsOf(queue, call).some(each => mayBeSuperseded(queue, each, call.end))
   if (method === 'redrive' && error?.reason === 'NOGROUP')
     return call.group !== WORKERS && !hasGroup(queue, call)
   if (method === 'seek')

@@ -1,6 +1,6 @@
 // The rules on dead jobs: a redrive gives each of them one new entry (docs/retries.md, "Retry dead jobs").
 
-import { countOf, mayBeDeleted, mayBeLost, revivalsOf } from './fates.ts'
+import { countOf, mayBeDeleted, mayBeLost, mayBeSuperseded, revivalsOf } from './fates.ts'
 import {
   attemptsIn,
   type Call,
@@ -30,6 +30,7 @@ function isLeftTo(queue: QueueHistory, redrive: Span, job: Job, group: string): 
   return (
     !mayBeLost(queue, last, last.confirmedAt) &&
     !mayBeDeleted(queue, job, redrive.end) &&
+    !mayBeSuperseded(queue, job, redrive.end) &&
     !queue.seeksOf(group).some(seek => seek.begin <= redrive.end) &&
     !others.some(call => wholeOf(call) !== redrive && overlaps(call, since))
   )

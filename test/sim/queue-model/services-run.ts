@@ -240,6 +240,7 @@ class QueueRun {
     }
     for (const { running } of this.#services) for (const process of running) process.exit('ends')
     if (expires) {
+      this.#removeSuperseded()
       this.#stage.jump(DELAY_MS_MAX + 2 * DAY_MS)
       this.#expectNoKeys(/:(id|job):/, 'the ids and records of finished jobs expire')
       if (factsOfTables(this.#scenario.cluster, this.#tables).length > 0)
@@ -249,6 +250,20 @@ class QueueRun {
     for (const services of this.#services) services.call('delete')
     this.#stage.awaitAnswers()
     this.#expectNoKeys(/./, 'a deleted queue leaves no key')
+  }
+
+  /** No redrive takes such a job, and the table must remember its id for as long as it is dead. */
+  #removeSuperseded(): void {
+    const { caller, queues } = this.#stage
+    for (const queue of queues) {
+      const redrives = queue.callsOf('redrive').filter(({ result }) => result?.superseded > 0)
+      for (const group of new Set(redrives.map(call => call.group))) {
+        const call = caller.begin(queue, 'changeMatching', { group })
+        const wire = { action: 'REMOVE', state: 'dead', filter: {} }
+        caller.send(queue, call, `remove the dead jobs of ${group}`, { wire })
+      }
+    }
+    this.#stage.awaitAnswers()
   }
 
   #expectNoKeys(pattern: RegExp, rule: string): void {

@@ -138,12 +138,20 @@ function optionIn(queue: QueueHistory, group: string, name: Option, span: Span):
   ])
 }
 
+/** A worker's `keepFinished` is suspended at once by a retention, or yields to one that was configured with it. */
+function besideRetention(queue: QueueHistory, write: Write): Write[] {
+  const retentions = valuesIn(write, 0, configured(queue, 'retentionMs'))
+  if (retentions.every(ms => ms === 0)) return [write]
+  const values = [{ returnsAs: write.value }, ...(retentions.includes(0) ? [write.value] : [])]
+  return values.map(value => ({ ...write, value, isAcked: false }))
+}
+
 /** A `keepFinished` that was given changes only when it is given again. A retention suspends it until it ends. */
 function keepFinishedIn(queue: QueueHistory, span: Span): unknown[] {
   const writes = [
     ...configured(queue, 'keepFinished'),
     ...deleted(queue, WORKERS, null),
-    ...given(queue, queue.workers, 'keepFinished'),
+    ...given(queue, queue.workers, 'keepFinished').flatMap(write => besideRetention(queue, write)),
   ]
   const retentions = queue
     .callsOf('configure')
