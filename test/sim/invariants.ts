@@ -33,6 +33,7 @@ import { Counts, fail } from './findings.ts'
 import { Ledger } from './ledger.ts'
 import { MapInvariants } from './map-invariants.ts'
 import { MemberInvariants } from './member-invariants.ts'
+import { QueueInvariants } from './queue-invariants.ts'
 import type { Scheduler, Us } from './scheduler.ts'
 import { SlotInvariants } from './slot-invariants.ts'
 
@@ -104,6 +105,7 @@ export class Invariants {
         : (this.#promise(replica, shard).log?.lastIndex() ?? 0),
   })
   readonly maps = new MapInvariants(this.counts, this.members)
+  readonly queues = new QueueInvariants(this.counts)
   readonly #slots = new SlotInvariants(this.counts, this.maps)
   /** Is told which node is the first to apply a step of a move or of a change of members. */
   onStep: ((node: NodeId) => void) | null = null
@@ -409,6 +411,7 @@ export class Invariants {
     const { shard, machine } = replica
     if (index % STATES_EVERY === 0) this.#compareState(id, replica, index)
     if (this.#isMute) return
+    if (machine instanceof Machine) this.queues.applied(id, shard, index, machine, this.maps.newest)
     const isStep =
       machine instanceof Machine
         ? this.#slots.applied(id, shard, index, machine)

@@ -42,7 +42,7 @@ export function callJobs(cluster: Cluster, node: number, method: string, request
 export const done = (result = ''): Outcome => ({ kind: 'done', result: Buffer.from(result) })
 export const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
 
-function jobsOf({ token: pattern, queue, entry, slice, timeoutMs }) {
+function jobsOf({ token: pattern, queue, entry, idempotencyKey, slice, timeoutMs }) {
   return boundsIn(slice).map((bounds, i) => {
     const {
       data,
@@ -53,6 +53,7 @@ function jobsOf({ token: pattern, queue, entry, slice, timeoutMs }) {
     const names = { token: fillPattern(pattern, number), queue, entry: fillPattern(entry, number) }
     return {
       ...names,
+      idempotencyKey: idempotencyKey && fillPattern(idempotencyKey, number),
       id: String(id),
       data,
       fields,

@@ -2,6 +2,7 @@
 // no step may change its result or run again once a handler has seen it stored.
 
 import { JOURNAL_LEVEL } from '../../src/base/level.ts'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { reasonOf } from '../../src/broker/jobs/commands.ts'
 import type { Cluster } from './cluster.ts'
 import { SimWorker } from './job-callers.ts'
@@ -40,6 +41,8 @@ export class JournalLoad {
     this.#violations = violations
     this.#ask = ask
     this.#partitions = prng.pick([0, 3]) || undefined
+    const partitions = partitionKeysOf(CHILDREN, this.#partitions ?? 0)
+    cluster.invariants.queues.watch([PARENTS, CHILDREN, ...partitions])
   }
 
   /** A jump may make a shard forget a child that is done, which then runs anew. */

@@ -3,6 +3,7 @@
 // Some workers stall past their leases, and their late outcomes must not end the attempts of others.
 
 import { BATCH_LEVEL, FENCE_LEVEL } from '../../src/base/level.ts'
+import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { isError } from '../../src/machine/command.ts'
 import { tableKeyOf } from '../../src/machine/stream/jobs/table/table-key.ts'
 import type { Cluster } from './cluster.ts'
@@ -72,6 +73,8 @@ export class JobServiceLoad {
     this.#journals.start()
     const settings = { groups: ['search'] }
     const request = { queue: PARTITIONED, partitions: this.#prng.between(1, 6), settings }
+    const keys = [...this.#queues, ...partitionKeysOf(PARTITIONED, request.partitions)]
+    this.#cluster.invariants.queues.watch(keys)
     this.#ask('configure', request, () => {
       this.#queues.push(PARTITIONED)
       for (const place of [2, 3, 4]) this.#startWorker(place)

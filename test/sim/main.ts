@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
+import { isPair, judgePairs } from './queue-model/meetings/features.ts'
 import type { RunOptions, RunResult } from './run.ts'
 
 const USAGE = `Usage: npm run sim -- [options]
@@ -16,6 +17,8 @@ const USAGE = `Usage: npm run sim -- [options]
   --extents                 every seed has streams with tiny extents
   --queues                  the seeds are those of the model of the queue API (queue-model/run.ts)
   --journals                like --queues, but only the half with steps, signals and children
+  --meetings                the seeds are those in which features meet (queue-model/meetings/run.ts); many seeds
+                            print the rarest pairs, and 2,000 or more fail if a pair is too rare
   --workers N               processes for --seeds and --planted
   --stop                    ends at the first failure
 
@@ -35,6 +38,7 @@ const { values } = parseArgs({
     extents: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
     journals: { type: 'boolean', default: false },
+    meetings: { type: 'boolean', default: false },
     'no-slots': { type: 'string' },
     stop: { type: 'boolean', default: false },
     help: { type: 'boolean', short: 'h', default: false },
@@ -56,6 +60,7 @@ const flags = [
   ...(values.extents ? ['--extents'] : []),
   ...(values.queues ? ['--queues'] : []),
   ...(values.journals ? ['--journals'] : []),
+  ...(values.meetings ? ['--meetings'] : []),
   ...(noSlots === undefined ? [] : ['--no-slots', noSlots]),
 ]
 
@@ -88,6 +93,7 @@ async function main(): Promise<number> {
 
 /** The product is loaded late, so that a bug can be planted first. */
 async function importRun() {
+  if (values.meetings) return import('./queue-model/meetings/run.ts')
   if (values.journals)
     return { runSeed: (await import('./queue-model/journals/run.ts')).runJournals }
   return values.queues ? import('./queue-model/run.ts') : import('./run.ts')
@@ -104,13 +110,13 @@ async function runOne(seed: number): Promise<number> {
   const { runSeed } = await importRun()
   const { formatTrace } = await import('./scheduler.ts')
   const started = process.cpuUsage()
-  const result = runSeed(
+  const result = await runSeed(
     seed,
     values.trace ? { ...options, onTrace: line => console.log(formatTrace(line)) } : options,
   )
   const { user } = process.cpuUsage(started)
   print({ ...result, counts: [...result.counts], cpuMs: user / 1000 }, !values.trace)
-  for (const [what, count] of result.counts) console.log(`  ${what}: ${count}`)
+  for (const [what, count] of result.counts) if (!isPair(what)) console.log(`  ${what}: ${count}`)
   return result.failure === null ? 0 : 1
 }
 
@@ -135,9 +141,9 @@ async function runPart(first: number, last: number, part: string): Promise<numbe
   const [index = 0, of = 1] = part.split('/').map(Number)
   for (let seed = first + index; seed <= last; seed += of) {
     const started = process.cpuUsage()
-    let result = runSeed(seed, options)
+    let result = await runSeed(seed, options)
     if (result.failure === null && seed % DETERMINISM_EVERY === 0) {
-      const again = runSeed(seed, options)
+      const again = await runSeed(seed, options)
       if (again.digest !== result.digest)
         result = { ...again, failure: `two runs differ: ${result.digest} and ${again.digest}` }
     }
@@ -175,11 +181,14 @@ async function runMany(first: number, last: number, workers: number): Promise<nu
     return new Promise<number>(resolve => lines.on('close', () => resolve(child.exitCode ?? 0)))
   })
   const codes = await Promise.all(parts)
-  console.log([...totals].map(([what, count]) => `${what} ${count}`).join(', '))
+  const others = [...totals].filter(([what]) => !isPair(what))
+  console.log(others.map(([what, count]) => `${what} ${count}`).join(', '))
+  const pairs = values.meetings ? judgePairs(totals, ok + failed.length) : null
+  if (pairs !== null) console.log(pairs.text)
   console.log(`${ok} seeds ok, ${failed.length} failed${failed.length > 0 ? `: ${failed}` : ''}`)
   const broken = !values.stop && ok + failed.length !== last - first + 1
   if (broken) console.log(`a worker ended early: ${codes}`)
-  return failed.length > 0 || broken ? 1 : 0
+  return failed.length > 0 || broken || pairs?.isTooRare ? 1 : 0
 }
 
 process.exitCode = await main()

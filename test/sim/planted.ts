@@ -12,6 +12,7 @@ import { deliveryBugs } from './planted-delivery.ts'
 import { extentBugs } from './planted-extents.ts'
 import { journalBugs } from './planted-journals.ts'
 import { loadBugs } from './planted-load.ts'
+import { meetingBugs } from './planted-meetings.ts'
 import { memberBugs } from './planted-members.ts'
 import { moveBugs } from './planted-moves.ts'
 import { queueBugs } from './planted-queues.ts'
@@ -573,6 +574,7 @@ export const PLANTED: readonly Planted[] = [
   ...memberBugs,
   ...deliveryBugs,
   ...queueBugs,
+  ...meetingBugs,
   ...journalBugs,
   ...batchBugs,
   ...scriptBugs,

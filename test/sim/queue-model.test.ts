@@ -1,15 +1,17 @@
 // A fixed set of seeds of the model of the queue API, which must always pass.
 //
-// More seeds: `npm run sim -- --queues --seeds 1..2000`.
+// More seeds: `npm run sim -- --queues --seeds 1..2000`, and the same with `--meetings`.
 
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { IS_FULL } from '../support/full.ts'
 import { runJournals } from './queue-model/journals/run.ts'
+import { runSeed as runMeetings } from './queue-model/meetings/run.ts'
 import { runServices } from './queue-model/services-run.ts'
 
 const SEEDS = IS_FULL ? 150 : 36
 const JOURNAL_SEEDS = IS_FULL ? 150 : 25
+const MEETING_SEEDS = IS_FULL ? 500 : 30
 
 /** Things that must have happened in the set, or it proves nothing of them. */
 const MUST_HAPPEN = [
@@ -59,16 +61,25 @@ const MUST_HAPPEN_TO_JOURNALS = [
   ...['letters stranded', 'adds of children held up'],
 ]
 
+const MUST_HAPPEN_IN_MEETINGS = [
+  ...['cells replayed', 'done jobs found', 'duplicates', 'jobs replaced', 'replays'],
+  ...['partitions refused', 'circles refused'],
+  ...(IS_FULL ? ['ids added again before a restore'] : []),
+  ...(IS_FULL
+    ? ['floods', 'partitions given', 'changed lists refused', 'retries refused', 'circles named']
+    : []),
+]
+
 async function trySeeds(
   t: TestContext,
-  run: typeof runServices,
+  run: typeof runServices | typeof runMeetings,
   seeds: number,
   must: readonly string[],
 ) {
   const happened = new Set<string>()
   for (let seed = 1; seed <= seeds; seed += 1)
-    await t.test(`seed ${seed}`, () => {
-      const { failure, scenario, counts } = run(seed)
+    await t.test(`seed ${seed}`, async () => {
+      const { failure, scenario, counts } = await run(seed)
       assert.equal(failure, null, `${scenario.slice(-40).join('\n')}\nseed ${seed}: ${failure}`)
       for (const [what, count] of counts) if (count > 0) happened.add(what)
     })
@@ -83,3 +94,6 @@ test('services that share queues lose, hide and reorder no job', t =>
 
 test('jobs keep their steps, and get their signals and the outcomes of their children', t =>
   trySeeds(t, runJournals, JOURNAL_SEEDS, MUST_HAPPEN_TO_JOURNALS))
+
+test('jobs stay right when features meet', t =>
+  trySeeds(t, runMeetings, MEETING_SEEDS, MUST_HAPPEN_IN_MEETINGS))

@@ -1,5 +1,6 @@
-// What both halves of a seed share: a cluster, its faults, the jumps of its clocks, and the report of a run.
+// What all runs of the model share: a cluster, its faults, the jumps of its clocks, and the report of a run.
 
+import { partitionKeysOf } from '../../../src/base/partitions.ts'
 import { keySettings } from '../../../src/machine/keys/key-settings.ts'
 import { useSmallWindows } from '../../support/small-windows.ts'
 import { Cluster } from '../cluster.ts'
@@ -47,13 +48,25 @@ type Cast = {
   readonly prng: Prng
   /** The names of the queues. */
   readonly names: readonly string[]
+  /** The share of the seeds that have one node, and not three. */
+  readonly singles?: number
 }
 
-export function perform(
-  { name, seed, prng, names }: Cast,
+export function perform(cast: Cast, options: RunOptions, play: (stage: Stage) => void): RunResult {
+  const { open, close } = prepare(cast, options)
+  try {
+    play(open())
+  } catch (error) {
+    return close(error as Error)
+  }
+  return close(null)
+}
+
+/** `open` starts the cluster. `close` must follow, since the run has changed limits for the whole process. */
+export function prepare(
+  { name, seed, prng, names, singles = 0.45 }: Cast,
   { onTrace }: RunOptions,
-  play: (stage: Stage) => void,
-): RunResult {
+): { open(): Stage; close(failure: Error | null): RunResult } {
   keySettings.recentMax = (seed % 3) * 4
   const scheduler = new Scheduler()
   scheduler.onTrace = onTrace ?? null
@@ -61,7 +74,7 @@ export function perform(
   const queues = names.map(each => new QueueHistory(each, timeline))
   const shards = prng.pick([1, 2, 2, 3])
   // One node costs a third, and meets the same calls. Only three have faults.
-  const nodes = prng.chance(0.45) ? 1 : 3
+  const nodes = prng.chance(singles) ? 1 : 3
   const knobs = {
     ...PLAIN_KNOBS,
     nodes,
@@ -70,34 +83,34 @@ export function perform(
     raft: { ...PLAIN_KNOBS.raft, tickMs: 100, heartbeatTicks: 1, electionTicks: 6 },
     storage: { ...PLAIN_KNOBS.storage, ...(prng.chance(0.3) && { snapshotLogBytes: 4_000 }) },
   }
-  let failure: Error | null = null
   const restoreTables = sizeTablesFor(seed)
   const sizes = prng.fork('windows')
   const restoreWindows = useSmallWindows({
     jobs: sizes.pick([1, 2, 4, 8, 1_000]),
     crowd: sizes.pick([10, 1_000]),
   })
-  try {
+  const open = (): Stage => {
     const cluster = new Cluster(scheduler, prng.fork('cluster'), knobs)
-    play(new Stage(new Scenario(name, cluster), prng, timeline, queues))
-  } catch (error) {
-    failure = error as Error
+    return new Stage(new Scenario(name, cluster), prng, timeline, queues)
   }
-  restoreTables()
-  restoreWindows()
-  const calls = queues.flatMap(queue => queue.calls)
-  return {
-    seed,
-    failure: failure instanceof Broken ? failure.message : (failure?.stack ?? null),
-    knobs: `${nodes} nodes, ${shards} shards`,
-    scenario: failure === null ? [] : storyOf(timeline, failure),
-    digest: scheduler.digest,
-    events: scheduler.executed,
-    virtualMs: timeline.now,
-    operations: calls.length,
-    succeeded: calls.filter(call => call.isAcked).length,
-    counts: countsOf(timeline, queues),
+  const close = (failure: Error | null): RunResult => {
+    restoreTables()
+    restoreWindows()
+    const calls = queues.flatMap(queue => queue.calls)
+    return {
+      seed,
+      failure: failure instanceof Broken ? failure.message : (failure?.stack ?? null),
+      knobs: `${nodes} nodes, ${shards} shards`,
+      scenario: failure === null ? [] : storyOf(timeline, failure),
+      digest: scheduler.digest,
+      events: scheduler.executed,
+      virtualMs: timeline.now,
+      operations: calls.length,
+      succeeded: calls.filter(call => call.isAcked).length,
+      counts: countsOf(timeline, queues),
+    }
   }
+  return { open, close }
 }
 
 /** The history of the queue that has broken a rule, up to that moment. */
@@ -142,6 +155,11 @@ export class Stage {
     this.timeline = timeline
     this.queues = queues
     this.caller = new Caller(scenario.cluster, timeline, prng.fork('caller'))
+    for (const { name } of queues)
+      scenario.cluster.invariants.queues.watch([
+        name,
+        ...[1, 2, 3].flatMap(count => partitionKeysOf(name, count)),
+      ])
   }
 
   awaitAnswers(): void {

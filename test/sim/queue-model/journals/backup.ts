@@ -1,7 +1,8 @@
 // A copy of all keys at one moment, which goes back into the running cluster in the order and form of a restore.
 
+import { AddedAgain } from '../../../../src/backup/restore/added-again.ts'
 import { withJournals } from '../../../../src/backup/restore/past-journals.ts'
-import { pastKeys } from '../../../../src/backup/restore/past-keys.ts'
+import { type PastKey, pastKeys } from '../../../../src/backup/restore/past-keys.ts'
 import { SLOT_COUNT, slotOfKey } from '../../../../src/base/slot.ts'
 import { framesOf, sentOf } from '../../../unit/machine/load/loading-shard.ts'
 import { restored, snapshotBytes } from '../../../unit/machine/run.ts'
@@ -14,7 +15,8 @@ const RESTORE_MS_MAX = 10_000
 export class Backup {
   readonly takenAt: number
   readonly #stage: Stage
-  readonly #keys: { readonly key: string; readonly frames: Buffer }[] = []
+  readonly #time: number
+  #keys: PastKey[] = []
 
   /** No slot may be moving. */
   constructor(stage: Stage) {
@@ -22,21 +24,37 @@ export class Backup {
     const replicas = scenario.cluster.machines.flatMap(({ node }) => [...(node?.replicas() ?? [])])
     const filter = { time: timeline.wall(timeline.now), patterns: null }
     this.#stage = stage
+    this.#time = filter.time
     this.takenAt = timeline.now
     timeline.tell('', 'a backup is taken')
+    // A shard keeps the keys of a slot for a while after it has moved, and a backup leaves those out.
     for (const { machine, shard } of replicas.filter(each => each.shard > 0 && each.isLeader))
-      for (const past of pastKeys(restored(snapshotBytes(machine)), ALL_SLOTS, filter)) {
-        const { key, value, expiry } = past.record
-        // A shard keeps the keys of a slot for a while after it has moved, and a backup leaves those out.
-        if (scenario.cluster.map.ownerOf(slotOfKey(key)) !== shard) continue
-        const { type, parts } = sentOf(withJournals(value, past.journals))
-        const frames = framesOf(writer => {
-          writer.key(0, Buffer.from(key), `stored ${type}`, expiry, 'join')
-          for (const part of parts) writer.part(part)
-          writer.endKey()
-        })
-        this.#keys.push({ key, frames })
-      }
+      for (const past of pastKeys(restored(snapshotBytes(machine)), ALL_SLOTS, filter))
+        if (scenario.cluster.map.ownerOf(slotOfKey(past.record.key)) === shard)
+          this.#keys.push(past)
+  }
+
+  /** Leaves out the jobs whose ids were added again since, as `slotcast restore` does. */
+  async leaveOutNamesakes(): Promise<void> {
+    const { scenario } = this.#stage
+    const bytesIn = reply =>
+      Array.isArray(reply)
+        ? reply.map(bytesIn)
+        : typeof reply === 'string'
+          ? Buffer.from(reply, 'latin1')
+          : reply
+    const execute = async (words, { key }) => {
+      const client = new RedisClient(scenario, scenario.leader(`${key}`))
+      const reply = client.ask(words.map(String))
+      client.leave()
+      return bytesIn(reply)
+    }
+    const target = { level: scenario.cluster.map.level, database: async () => ({ execute }) }
+    const addedAgain = new AddedAgain(target, this.#time, async () => {})
+    const placed = this.#keys.map(past => ({ ...past, name: past.record.key }))
+    this.#keys = []
+    for (const key of placed)
+      if (!(await addedAgain.hidesNewJob(key))) this.#keys.push(await addedAgain.without(key))
   }
 
   /** Sends one key at a time, so that workers meet each state in between. No slot may be moving. */
@@ -61,8 +79,15 @@ export class Backup {
     )
     const [id, attempt] = [`${fieldOf(begun, 'id')}`, `${fieldOf(begun, 'attempt')}`]
     const puts = new Map<number, number>()
-    for (const { key, frames } of this.#keys) {
+    for (const { record, journals } of this.#keys) {
+      const { key, value, expiry } = record
       if (!queues.includes(key.replace('{', '').charAt(0))) continue
+      const { type, parts } = sentOf(withJournals(value, journals))
+      const frames = framesOf(writer => {
+        writer.key(0, Buffer.from(key), `stored ${type}`, expiry, 'join')
+        for (const part of parts) writer.part(part)
+        writer.endKey()
+      })
       const shard = scenario.cluster.map.ownerOf(slotOfKey(key))
       puts.set(shard, (puts.get(shard) ?? 0) + 1)
       timeline.tell('', `${key} is restored`)
