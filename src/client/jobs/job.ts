@@ -120,7 +120,8 @@ export class Job<Data> {
 
   /**
    * Runs `work` and records its result under `name`. When the handler runs again, this call returns the recorded result
-   * without running `work`. If `work` throws, nothing is recorded.
+   * without running `work`. If `work` throws and the handler goes on, the call throws the same error in later runs. An
+   * error that ends the attempt is not recorded.
    *
    * `work` can still run twice if a worker dies before the result is recorded. A handler may use each name only once.
    *
