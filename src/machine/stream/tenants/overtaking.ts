@@ -3,15 +3,15 @@
 // Held jobs can shut a tenant's window for weeks. A job may then leave the backlog out of turn if no earlier job there
 // has its key. Only the leader searches, so nothing here is part of the state. refill.ts moves what it finds.
 
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
-import { hashOfKey, type Lane } from '../delivery/lane-hash.ts'
+import { hashOfKey, type Lane, type LaneSecret } from '../delivery/lane-hash.ts'
 import type { Lanes } from '../delivery/lanes.ts'
-import { WORKERS } from '../jobs/format.ts'
 import type { Stream } from '../stream.ts'
 import { compareIds, equalIds, MIN_ID, previousId, type StreamId } from '../stream-id.ts'
-import { type Purpose, roomBesideHeld, windowLimits } from './window.ts'
+import { leadingGroupOf, type Purpose, roomBesideHeld, windowLimits } from './window.ts'
 
 /** A backlog is searched once its front has not moved for this time. */
 const STUCK_MS: Ms = 400
@@ -33,7 +33,6 @@ type Queue = { readonly lanes: Lanes; readonly orderBy: string; readonly tenant:
 class Search {
   readonly #backlog: Stream
   readonly #setBacks: number
-  readonly #secret: Lanes['secret']
   #front: StreamId
   #movedAt: Ms
   foundAt: Ms = -NEVER
@@ -44,20 +43,17 @@ class Search {
   readonly #passed = new Map<string, Passed>()
   #unchecked = this.#passed.values()
 
-  constructor(backlog: Stream, { secret }: Lanes, now: Ms) {
+  constructor(backlog: Stream, now: Ms) {
     this.#backlog = backlog
     this.#setBacks = backlog.setBacks
-    this.#secret = secret
     this.#front = backlog.firstId()
     this.#movedAt = now
   }
 
-  /** False: the backlog may have got older jobs, or the keys have other hashes. */
-  isValid({ secret }: Lanes): boolean {
+  /** False: the backlog may have got older jobs. */
+  get isValid(): boolean {
     const backlog = this.#backlog
-    const hasLostOnly =
-      backlog.setBacks === this.#setBacks && compareIds(backlog.firstId(), this.#front) >= 0
-    return hasLostOnly && secret === this.#secret
+    return backlog.setBacks === this.#setBacks && compareIds(backlog.firstId(), this.#front) >= 0
   }
 
   isStuck(now: Ms): boolean {
@@ -122,7 +118,8 @@ class Search {
   }
 }
 
-const searches = new WeakMap<Stream, Search>()
+/** Each group has other hashes, and its search must not begin anew whenever another group is ahead for a moment. */
+const searches = new WeakMap<LaneSecret, WeakMap<Stream, Search>>()
 
 /**
  * Takes a step in the search of a backlog whose window is shut.
@@ -136,16 +133,17 @@ export function overtakersIn(
   purpose: Purpose,
   now: Ms,
 ): StreamId[] | Ms {
-  const management = stream.groups.managed.find(([name]) => name === WORKERS)?.[1].management
+  const management = leadingGroupOf(stream, tenant)?.management
   const lanes = management?.lanes
-  if (!lanes?.turns) return NEVER
-  let search = searches.get(backlog)
+  if (!lanes) return NEVER
+  const ofGroup = getOrMake(searches, lanes.secret, () => new WeakMap<Stream, Search>())
+  let search = ofGroup.get(backlog)
   const room = roomBesideHeld(stream, tenant, purpose)
   // The keys of jobs that no group has come to would seem to be free.
   const mayGo = room > 0 && stream.queue?.tenants?.unread.has(tenant) !== true
-  if (mayGo && !search?.isValid(lanes)) {
-    search = new Search(backlog, lanes, now)
-    searches.set(backlog, search)
+  if (mayGo && !search?.isValid) {
+    search = new Search(backlog, now)
+    ofGroup.set(backlog, search)
   }
   if (search === undefined) return NEVER
   const idleUntil = now - search.foundAt < BUSY_MS ? now + STEP_MS : NEVER

@@ -1,14 +1,16 @@
 // How many waiting jobs a tenant may have in the queue's own stream. The others wait in its backlog (backlogs.ts).
 //
-// The window is that of the groups which are furthest ahead, so no group waits for another.
+// The window is that of the groups which are furthest ahead, so no group waits for another. The one exception keeps a
+// flood behind a parked job from filling `workers` (`overrunBy`).
 
 import { type Level, OWN_KEYS_LEVEL } from '../../../base/level.ts'
+import { limits } from '../../../base/limits.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { WORKERS } from '../jobs/format.ts'
 import type { Journals } from '../journal/journals.ts'
 import type { Stream } from '../stream.ts'
-import { compareIds, earlierId, laterId } from '../stream-id.ts'
+import { compareIds, earlierId, laterId, MIN_ID } from '../stream-id.ts'
 import type { QueueTenants } from './queue-tenants.ts'
 import type { Tenant } from './tenant.ts'
 
@@ -40,10 +42,21 @@ export function roomBesideHeld(stream: Stream, tenant: string, purpose: Purpose)
   return roomWith(retriesOf, stream, tenant, purpose)
 }
 
+/** Whether the backlog of `tenant` stands still because of the jobs that wait for their keys. */
+export function isShutByHeld(stream: Stream, tenant: string): boolean {
+  return (
+    roomWith(stalledOf, stream, tenant, 'refill') === 0 &&
+    roomBesideHeld(stream, tenant, 'refill') > 0
+  )
+}
+
 function roomWith(count: CountStalled, stream: Stream, tenant: string, purpose: Purpose): number {
   const tenants = stream.queue?.tenants ?? null
   if (tenants === null) return purpose === 'drain' ? windowLimits.crowdedJobs : windowLimits.jobs
   const { groups } = stream
+  const overrun = count === stalledUnlessParked ? null : overrunBy(stream, tenant)
+  if (overrun !== null)
+    return roomFor(count, tenants, tenant, overrun, stream.length, purpose, stream.queue?.journals)
   const top = stream.topId()
   const front = earlierId(top, tenants.frontier)
   let room = -1
@@ -56,6 +69,29 @@ function roomWith(count: CountStalled, stream: Stream, tenant: string, purpose: 
     room = Math.max(room, roomFor(count, tenants, tenant, group, unread, purpose, journals))
   }
   return room < 0 ? roomFor(count, tenants, tenant, null, stream.length, purpose) : room
+}
+
+/**
+ * Returns `workers` if held jobs have half filled it, and `tenant` may have a parked job. Its window then holds for all
+ * groups, since the others do not wait for that job, and would let the flood in until `workers` stops every tenant.
+ */
+function overrunBy({ groups, queue }: Stream, tenant: string): Group | null {
+  if (groups.size < 2 || !queue?.journals?.parkedCount) return null
+  const group = groups.managed.find(([name]) => name === WORKERS)?.[1]
+  const lanes = group?.management?.lanes
+  if (!group || !lanes || lanes.passedCount - lanes.readyCount < limits.heldEntriesMax / 2)
+    return null
+  return group.turns?.named(tenant)?.retryCount ? group : null
+}
+
+/** A group that has the say in the window of `tenant`, and takes turns. It is `workers` unless that one is behind. */
+export function leadingGroupOf(stream: Stream, tenant: string): Group | null {
+  const front = earlierId(stream.topId(), stream.queue?.tenants?.frontier ?? MIN_ID)
+  const leading = stream.groups.managed.filter(
+    ([, { turns, lastId }]) => turns !== null && compareIds(lastId, front) >= 0,
+  )
+  const [, group = null] = leading.find(([name]) => name === WORKERS) ?? leading[0] ?? []
+  return overrunBy(stream, tenant) ?? group
 }
 
 /** @param unreadMax the group has at most so many entries before it */
