@@ -5,6 +5,7 @@
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { entryIn, partitionOfKey } from '../../base/partitions.ts'
+import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { Lanes } from '../../machine/stream/delivery/lanes.ts'
 import { jobIdOf, WORKERS } from '../../machine/stream/jobs/format.ts'
 import { isParkedHere } from '../../machine/stream/journal/ages.ts'
@@ -13,6 +14,10 @@ import { inQueue } from '../../machine/stream/journal/journals.ts'
 import { linkOf } from '../../machine/stream/journal/parent-link.ts'
 import type { Stream, StreamEntry } from '../../machine/stream/stream.ts'
 import { formatId, type StreamId } from '../../machine/stream/stream-id.ts'
+import { backlogIn } from '../../machine/stream/tenants/backlogs.ts'
+import { tenantOf } from '../../machine/stream/tenants/names.ts'
+import { isShutByHeld } from '../../machine/stream/tenants/window.ts'
+import { BacklogChildren, orderKeyOf } from './backlog-children.ts'
 import { NameRoom, type PartContext } from './report.ts'
 import type { Finding } from './reports.ts'
 import { FLAG, listOf, NAME, recordOf, type ShapeValue, TEXT } from './shape.ts'
@@ -22,7 +27,7 @@ import { byName } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 import { circleWords, OF_QUEUE } from './wording.ts'
 
-/** One part reads at most so many entries. The next report goes on where it has stopped. */
+/** One part reads at most so many entries of queues, and as many of backlogs. The next report goes on where it has stopped. */
 const READS_MAX = 50_000
 const WAITS_MAX = 40_000
 /** The parents that are followed from the children behind one job. */
@@ -42,6 +47,9 @@ type Waits = ShapeValue<typeof WAITS>
 type Known = {
   readonly id: string
   readonly parent: string | null
+  readonly tenant: string
+  /** Null: it has no ordering key. */
+  readonly order: string | null
   /** For each parent with a child behind this job, the entry of one such child. */
   readonly held: Map<string, StreamId>
   searchedTo: StreamId
@@ -65,6 +73,7 @@ class WaitSearch {
   readonly #context: PartContext
   readonly #room = new NameRoom()
   #readsLeft = READS_MAX
+  #backlogReadsLeft = READS_MAX
 
   constructor(context: PartContext) {
     this.#context = context
@@ -74,6 +83,7 @@ class WaitSearch {
     const { key, group, survey, partition } = row
     const before = knownByGroup.get(row)
     const all = new Map<string, Known>()
+    const backlogs = new Map<string, BacklogChildren | null>()
     for (const id of [...survey.holdingParents, ...survey.otherParents]) {
       if (this.#context.slicer.spend(READ_UNITS)) yield
       const [stream, lanes] = [keyspace.inspect(key), group.management?.lanes]
@@ -87,8 +97,12 @@ class WaitSearch {
       if (known === null) continue
       all.set(job, known)
       yield* this.#searchBehind(stream, lanes, id, known)
+      const { tenant, order } = known
+      if (order !== null && !backlogs.has(tenant))
+        backlogs.set(tenant, yield* this.#searchBacklog(keyspace, key, stream, tenant))
+      const inBacklog = (order !== null && backlogs.get(tenant)?.parentsBehind(order)) || []
       const entry = entryIn(partition?.index ?? null, formatId(id))
-      for (const parent of [known.parent, ...known.held.keys()])
+      for (const parent of [known.parent, ...known.held.keys(), ...inBacklog])
         if (
           parent !== null &&
           this.waits.length < WAITS_MAX &&
@@ -97,6 +111,26 @@ class WaitSearch {
           this.waits.push({ parent, job, queue: partition?.queue ?? key, entry, id: known.id })
     }
     knownByGroup.set(row, all)
+  }
+
+  /** @returns null: the tenant has no backlog that held jobs keep shut, so its children will come into the queue */
+  *#searchBacklog(
+    state: Keyspace,
+    key: string,
+    stream: Stream,
+    tenant: string,
+  ): Sliced<BacklogChildren | null> {
+    const backlog = backlogIn(state, key, tenant)
+    if (backlog === null || !isShutByHeld(stream, tenant)) return null
+    const children = BacklogChildren.of(backlog)
+    while (this.#backlogReadsLeft > 0) {
+      const count = children.readOn(parentOf)
+      this.lacksEntries ||= count === null
+      if (!count) break
+      this.#backlogReadsLeft -= count
+      if (this.#context.slicer.spend(count * READ_UNITS)) yield
+    }
+    return children
   }
 
   /** @returns undefined: it cannot be read now */
@@ -114,6 +148,8 @@ class WaitSearch {
     return {
       id: jobIdOf(entry).slice(0, ID_BYTES_MAX),
       parent: parentOf(entry),
+      tenant: tenantOf(entry),
+      order: orderKeyOf(entry),
       held: new Map(),
       searchedTo: id,
     }
