@@ -23,6 +23,17 @@ type JobFilter struct {
 	Parked *bool
 }
 
+// Older nodes ignore Parked, so a removal would take the jobs that it excludes.
+const parkedFilterVersion = 17
+
+// version returns the cluster version that the filter needs.
+func (f JobFilter) version() int64 {
+	if f.Parked != nil {
+		return parkedFilterVersion
+	}
+	return tenantsVersion
+}
+
 func (f JobFilter) wire() *pb.JobFilter {
 	return &pb.JobFilter{Tenant: f.Tenant, IdPrefix: f.IDPrefix, ErrorContains: f.ErrorContains, Parked: f.Parked}
 }
@@ -66,7 +77,7 @@ func (g *Group[T]) RetryAll(ctx context.Context, state JobState, filter JobFilte
 	request := &pb.JobServiceRetryMatchingRequest{Queue: g.queue.name, State: state.wire(), Filter: filter.wire(), Group: g.name}
 	superseded := 0
 	defer func() { g.warnOfSuperseded(ctx, superseded) }()
-	return g.changeAll(ctx, "RetryAll", state, &request.PageToken, func() (changedPage, error) {
+	return g.changeAll(ctx, "RetryAll", state, filter, &request.PageToken, func() (changedPage, error) {
 		page := &pb.JobServiceRetryMatchingResponse{}
 		err := g.queue.call(ctx, "RetryMatching", request, page)
 		superseded += int(page.Superseded)
@@ -77,7 +88,7 @@ func (g *Group[T]) RetryAll(ctx context.Context, state JobState, filter JobFilte
 // RemoveAll deletes this group's jobs that fit the filter, as [Queue.RemoveAll] does.
 func (g *Group[T]) RemoveAll(ctx context.Context, state JobState, filter JobFilter) (int, error) {
 	request := &pb.JobServiceRemoveMatchingRequest{Queue: g.queue.name, State: state.wire(), Filter: filter.wire(), Group: g.name}
-	return g.changeAll(ctx, "RemoveAll", state, &request.PageToken, func() (changedPage, error) {
+	return g.changeAll(ctx, "RemoveAll", state, filter, &request.PageToken, func() (changedPage, error) {
 		page := &pb.JobServiceRemoveMatchingResponse{}
 		return page, g.queue.call(ctx, "RemoveMatching", request, page)
 	})
@@ -90,12 +101,15 @@ type changedPage interface {
 
 // changeAll calls change for each page, and sets the token of its request in between.
 func (g *Group[T]) changeAll(
-	ctx context.Context, what string, state JobState, token *string, change func() (changedPage, error),
+	ctx context.Context, what string, state JobState, filter JobFilter, token *string, change func() (changedPage, error),
 ) (done int, _ error) {
 	if err := state.check(); err != nil {
 		return 0, err
 	}
 	if err := g.queue.needVersion(ctx, tenantsVersion, what); err != nil {
+		return 0, err
+	}
+	if err := g.queue.needVersion(ctx, filter.version(), "this filter"); err != nil {
 		return 0, err
 	}
 	for {

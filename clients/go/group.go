@@ -88,7 +88,7 @@ func (g *Group[T]) list(ctx context.Context, state JobState, filter JobFilter, n
 		case newestFirst && state != JobDead && state != JobDone:
 			err = invalid("only dead and done jobs can be listed newest first, and not those that are %s", state)
 		case filter != JobFilter{}:
-			request.Filter, err = filter.wire(), g.queue.needVersion(ctx, tenantsVersion, "a filter")
+			request.Filter, err = filter.wire(), g.queue.needVersion(ctx, filter.version(), "this filter")
 		case newestFirst:
 			err = g.queue.needVersion(ctx, groupViewsVersion, "listing the newest jobs first")
 		default:

@@ -50,6 +50,21 @@ func TestAnOldClusterGetsNoTenantAndNoFilter(t *testing.T) {
 	s.expectNothing()
 }
 
+func TestAClusterThatWouldIgnoreParkedGetsNoFilterWithIt(t *testing.T) {
+	s, ctx := newScripted(t, 16), t.Context()
+	q, filter := NewQueue[int](s.Client, "q", nil), JobFilter{Parked: new(true)}
+	for i, err := range []error{
+		firstError(q.ListMatching(ctx, JobDelayed, filter)),
+		second(q.RetryAll(ctx, JobDelayed, filter)),
+		second(q.RemoveAll(ctx, JobDelayed, filter)),
+	} {
+		if !hasReason(err, "NOT_UPGRADED") {
+			t.Errorf("call %d has ended with %v", i, err)
+		}
+	}
+	s.expectNothing()
+}
+
 func TestTenantsShareABatchUpToAnInvalidName(t *testing.T) {
 	s := newScripted(t, 16)
 	var jobs []NewJob[int]

@@ -42,6 +42,7 @@ import slotcast.v1.JobServiceOuterClass.JobServiceRetryRequest;
 public final class JobGroup<T> {
   private static final Log LOG = new Log(JobQueue.class);
   static final String WORKERS = "workers";
+  private static final int PARKED_FILTER_VERSION = 17;
   private static final int PAGE_DEFAULT = 100;
   private static final int PAGE_MAX = 1000;
   /** A call that returns an incomplete page of tenants has counted for 5 seconds. */
@@ -282,6 +283,8 @@ public final class JobGroup<T> {
 
   private JobOuterClass.JobFilter checked(JobFilter filter) {
     queue.jobs.requireVersion(Jobs.TENANTS_VERSION, "a filter");
+    // Older nodes ignore this condition, so a removal would take the jobs that it excludes.
+    if (filter.wire.hasParked()) queue.jobs.requireVersion(PARKED_FILTER_VERSION, "the filter parked");
     return filter.wire;
   }
 

@@ -169,6 +169,14 @@ class JobQueueTest {
   }
 
   @Test
+  void aClusterThatWouldIgnoreParkedGetsNoFilterWithIt() {
+    queue.jobs.cluster.learnVersion(Jobs.TENANTS_VERSION);
+    var filter = JobFilter.builder().parked(true).build();
+    var refusal = assertThrows(ReplyException.class, () -> queue.removeAll(JobState.DELAYED, filter));
+    assertEquals("NOT_UPGRADED", refusal.reason());
+  }
+
+  @Test
   void anOldClusterGetsNoTenantAndNoFilter() {
     var filter = JobFilter.builder().tenant("acme").build();
     var limits = TenantSettings.builder().concurrency(1).build();
