@@ -53,7 +53,11 @@ func TestJobsForLaterCanBeCancelled(t *testing.T) {
 	equal(t, do(t, c, "GET", "{tag}"+name+":id:a"), any(later))
 	add(t, q, 3, &AddOptions{ID: "b", At: time.Now().Add(50 * time.Millisecond)})
 	job := next(t, collect(t, q, &WorkOptions{KeepFinished: Unlimited, MaxDeliveries: Unlimited}))
-	equal(t, job, Job[int]{Data: 3, ID: "b", EntryID: job.EntryID, Delivery: 1, Queue: q.name, attempt: job.attempt})
+	equal(t, job, Job[int]{
+		Data: 3, ID: "b", EntryID: job.EntryID, Delivery: 1, Queue: q.name,
+		IdempotencyKey: job.IdempotencyKey, attempt: job.attempt,
+	})
+	equal(t, job.IdempotencyKey != "", true)
 	eventually(t, func() bool { return groupFact(t, c, q.name, "leased") == int64(0) })
 	equal(t, do(t, c, "XLEN", q.name), any(int64(1)))
 }
