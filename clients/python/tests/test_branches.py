@@ -221,6 +221,43 @@ def test_a_wait_that_has_lost_a_race_does_not_hold_its_job(runner: Runner, effec
     assert runner.run(handle) == "quote"
 
 
+@pytest.mark.parametrize("way", ["returns", "raises", "in a step"])
+def test_a_wait_that_has_lost_a_race_does_not_park_code_that_ends_much_later(runner: Runner, way: str) -> None:
+    async def race(job: aio.Job[None]) -> str:
+        tasks = map(asyncio.create_task, (job.wait_for("never"), job.step("winner", int)))
+        await asyncio.wait(list(tasks), return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.sleep(0.6)
+        if way == "raises":
+            raise slotcast.UnrecoverableError("broken")
+        return "done"
+
+    async def handle(job: aio.Job[None]) -> object:
+        return await (job.step("outer", lambda: race(job)) if way == "in a step" else race(job))
+
+    with pytest.raises(slotcast.JobError, match="is dead: broken") if way == "raises" else contextlib.nullcontext():
+        assert runner.run(handle) == "done"
+
+
+def test_a_step_whose_error_is_replaced_at_once_runs_again_although_another_branch_goes_on(
+    runner: Runner, effects: Effects
+) -> None:
+    async def handle(job: aio.Job[None]) -> None:
+        async def failing() -> None:
+            try:
+                await job.step("a", effects.of("a", fails=1))
+            except LookupError as error:
+                raise RuntimeError(str(error)) from None
+
+        async def other() -> None:
+            await job.step("b", effects.slow("b", 0.3))
+            await job.step("c", effects.of("c"))
+
+        await asyncio.gather(failing(), other())
+
+    runner.run(handle, attempts=2)
+    assert sorted(effects) == ["a", "a", "b", "c"]
+
+
 @pytest.mark.parametrize("way", ["gather", "group", "task", "pool"])
 def test_a_step_that_fails_beside_a_wait_fails_the_attempt(runner: Runner, effects: Effects, way: str) -> None:
     ask = effects.of("ask", fails=2)

@@ -26,11 +26,13 @@ from ._recorded_error import Record, read_error, write_error
 from ._step_errors import StepErrors
 from ._task_groups import TaskGroups
 from ._turns import Turn, Turns, running_future
-from ._unseen import Branches, current_branch
+from ._unseen import Branches, current_branch, when_branch_ends
 from ._waits import QueueHandle, children_of, write_sleep, write_timeout
 
 _PARKED = "the job is parked, and its handler runs again when the wait is over"
 _DROPPED = "the handler has ended without this wait"
+# Code that has outlasted a wait gets more time than a late call, since it may be slower in the next run.
+_OUTLASTING_SECONDS = 1
 
 _ENCLOSING_STEP: ContextVar[Call | None] = ContextVar("slotcast_step", default=None)
 
@@ -94,6 +96,7 @@ class Journal:
         self._thrown: list[BaseException] = []
         self._runs_again = False
         self._parked_at: float | None = None  # only until a late branch is reported
+        self._parked_calls: list[Call] = []
         self._got_parked: set[object] = set()
 
     def _send(self, request: CellRequest, answer: Future[Answer]) -> None:
@@ -139,18 +142,28 @@ class Journal:
         if self._closed_by is not None:
             raise _interrupt(self._enclosing_step(), self._closed_by)
         if self.parked:
-            self._note_refusal()
+            self._note_late(0)
             raise _interrupt(self._enclosing_step(), Parked(_PARKED))
         return CellRequest(call=next(self._numbers), name=name)
 
-    def _note_refusal(self) -> None:
+    def _note_outlasting(self, error: BaseException | None, step: Call | None) -> None:
+        """A function may end without having seen Parked, because its wait had lost a race or was not awaited yet."""
+        if not self.parked or self._runs_again or _comes_from_parked(error):
+            return
+        if error is not None and (_comes_from_parked(error.__context__) or self.errors.has_error_of_call(error)):
+            return
+        parked = [call for call in self._parked_calls if step is None or step.first.call in call.first.within]
+        if parked and (error is not None or all(call.previous for call in parked)):
+            self._note_late(_OUTLASTING_SECONDS)
+
+    def _note_late(self, margin: float) -> None:
         """A caller that has not caught Parked is a branch that the wait has cut off."""
         if current_branch() in self._got_parked or _comes_from_parked(sys.exception()):
             return
         with self._lock:
             parked_at, self._parked_at = self._parked_at, None
         if parked_at is not None:
-            self._report_late(self.parked[0], _clock.now() - parked_at)
+            self._report_late(self.parked[0], _clock.now() - parked_at + margin)
 
     def note_raised(self, error: BaseException) -> None:
         """A call raises this error in the caller's thread or task."""
@@ -158,6 +171,7 @@ class Journal:
             self._got_parked.add(current_branch())
         elif isinstance(error, Exception):
             self.branches.watch(error)
+            when_branch_ends(self.errors.note_replaced)
             if step := self._enclosing_step():
                 step.branches.watch(error)
 
@@ -188,6 +202,11 @@ class Journal:
         token = _ENCLOSING_STEP.set(step)
         try:
             yield
+        except Exception as error:
+            self._note_outlasting(error, step)
+            raise
+        else:
+            self._note_outlasting(None, step)
         finally:
             with contextlib.suppress(ValueError):  # the collector closes an abandoned task in another context
                 _ENCLOSING_STEP.reset(token)
@@ -302,6 +321,7 @@ class Journal:
                 if not call.is_dropped:
                     self._parked_at = self._parked_at if self.parked else _clock.now()
                     self.parked.append(call.name)
+                    self._parked_calls.append(call)
                     self._stop()
             raise _interrupt(call.step, Parked(_DROPPED if call.is_dropped else _PARKED))
         if answer.HasField("error"):
@@ -385,6 +405,10 @@ class Journal:
         changed.set_result(None)
 
     # The handler has ended.
+
+    def note_handler_end(self, error: BaseException | None) -> None:
+        self.errors.note_replaced(error)
+        self._note_outlasting(error, None)
 
     def is_settled(self, error: BaseException | None) -> bool:
         """Drops the waits that no longer matter, and returns whether no other call is open."""

@@ -34,6 +34,14 @@ class StepErrors:
             if new is not None:
                 self._pending[call.name] = new, call.within
 
+    def note_replaced(self, raised: BaseException | None) -> None:
+        """A branch that raises another error while the step's is pending has not gone on past that one."""
+        if raised is None or self.has_error_of_call(raised):
+            return
+        with self._lock:
+            if (given := self._given.get(id(raised.__context__))) and given[-1].names[0] in self._pending:
+                self._given[id(raised)] = [given[-1]._replace(error=raised)]
+
     def blame(self, cancelled: Iterable[str], cause: str) -> None:
         """A TaskGroup cancels its other steps when one fails. They run again if that one does."""
         with self._lock:

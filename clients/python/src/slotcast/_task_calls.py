@@ -51,6 +51,7 @@ async def settle(journal: Journal, error: BaseException | None) -> None:
     """Waits for what the handler has left under way. `error` is what it has raised. The rest is as in `conclude`."""
     if isinstance(error, KeyboardInterrupt | GeneratorExit) or journal.pid != os.getpid():
         return
+    journal.note_handler_end(error)
     while True:
         changed = journal.changed
         if not journal.is_settled(error):

@@ -44,6 +44,7 @@ def settle(journal: Journal, error: BaseException | None) -> None:
     """Waits for what the handler has left under way. `error` is what it has raised. The rest is as in `conclude`."""
     if journal.pid != os.getpid():
         return
+    journal.note_handler_end(error)
     has_waited = False
     while True:
         changed = journal.changed

@@ -8,7 +8,7 @@ import contextlib
 import functools
 import sys
 import threading
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from types import FrameType
 from typing import Any
@@ -88,6 +88,14 @@ def awaiting_all(futures: Iterable[asyncio.Future[Any]]) -> dict[asyncio.Future[
             found[future] = None
             rest += _awaiting(future)
     return found
+
+
+def when_branch_ends(tell: Callable[[BaseException | None], None]) -> None:
+    """Calls `tell` with the error of the current task or future, which does not count as seen for that."""
+    if isinstance(branch := current_branch(), Future):
+        branch.add_done_callback(lambda future: tell(vars(future)["_exception"]))
+    elif not isinstance(branch, threading.Thread):
+        branch.add_done_callback(lambda task: tell(task._exception))
 
 
 def quiet_if_parked() -> None:
