@@ -140,6 +140,18 @@ export const PLAIN_BRANCH_CASES = {
     assert.deepEqual(world.effects.sort(), ['book-fast', 'fast', 'pay-fast', 'slow'])
   },
 
+  async 'a race of waits ends with the first of them'({ program, queue }) {
+    const world = new World().serve(queue, program)
+    const race = [{ sleep: 'grace', ms: HOUR_MS }, { waitFor: 'cancellation' }]
+    const winners = [effect('confirm'), { seq: [effect('cancel'), { sleep: 'nap', ms: 300 }] }]
+    await addPlan(program, queue, 'a', [{ race, winners }])
+    program.work(queue)
+    await soon('it has parked', async () => (await program.ask('get', queue, { id: 'a' })).waitsFor)
+    await program.ask('signal', queue, { id: 'a', name: 'cancellation' })
+    assert.deepEqual(await resultOf(program, queue, 'a'), [[1, true, ['cancel', null]]])
+    assert.equal(world.story, 'cancel')
+  },
+
   async 'a step that fails beside a wait fails the attempt'({ program, queue }) {
     const world = new World({ ask: { throws: 'Error', until: 'retried' } }).serve(queue, program)
     await addPlan(program, queue, 'a', [{ all: [effect('ask'), { waitFor: 'approval' }] }])

@@ -162,7 +162,7 @@ export const STEP_CASES = {
 }
 
 export const PLAIN_STEP_CASES = {
-  async 'a step that throws stores nothing, and fails its attempt'({ program, queue }) {
+  async 'a step whose error nobody catches fails its attempt, and runs again'({ program, queue }) {
     await addPlan(program, queue, 'a', [{ step: 'good' }, { step: 'bad', fail: 'HTTP 503' }])
     program.work(queue, { maxDeliveries: 2, backoffMs: [0, 0] })
     await dies(program, queue, 'a', /HTTP 503/)
