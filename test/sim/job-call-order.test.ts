@@ -116,6 +116,19 @@ test('a loser that runs again ends after the recorded steps of the winner', () =
   assert.deepEqual(library.ask(steps('b'), 40), ['b value', 'loser value'])
 })
 
+for (const isRecorded of [true, false])
+  test(`a race keeps its winner while the worker stalls: the loser is recorded: ${isRecorded}`, () => {
+    const { library } = begin('stall')
+    library.ask(steps('loser'))
+    for (const name of ['a', 'b']) for (const each of [steps(name), result(name)]) library.ask(each)
+    if (isRecorded) library.ask(result('loser'))
+    library.end()
+    library.ask(steps('loser', 'a'), 20)
+    library.worker.answersPings = false
+    assert.deepEqual(library.ask(isRecorded ? [] : result('loser'), 1_500), [])
+    assert.deepEqual(library.ask(steps('b')), ['b value', 'loser value'])
+  })
+
 test('a step that has failed first and succeeded later does not hold the others up', () => {
   const { library } = begin('retried')
   library.ask(steps('a', 'b'))

@@ -6,8 +6,7 @@
 import type { Ms } from '../../../base/types.ts'
 import { CELLS_MAX } from '../../../machine/stream/journal/format.ts'
 import type { Cancel } from '../../forwarding/port.ts'
-import type { JobCommands } from '../commands.ts'
-import { CallOrder, type Completion, type OrderedCall } from './call-order.ts'
+import { CallOrder, type Completion, type OrderedCall, type OrderHost } from './call-order.ts'
 
 /** A branch whose call has ended beside a wait gets this long to make its next one. */
 const LINGER_MS: Ms = 250
@@ -16,7 +15,7 @@ const STANDS_MS_MAX: Ms = 30_000
 const LOOK_MS_MIN: Ms = 25
 const LOOK_MS_MAX: Ms = 500
 
-type Host = { readonly commands: JobCommands; proceed(): void }
+type Host = OrderHost & { proceed(): void }
 /** See work/attempt.ts. */
 type Attempt = { readonly deadline: Ms; readonly isLeased: boolean }
 
@@ -62,7 +61,7 @@ export class Branches {
   constructor(host: Host, attempt: Attempt) {
     this.#host = host
     this.#attempt = attempt
-    this.order = new CallOrder(host.commands, () => this.#resume())
+    this.order = new CallOrder(host, () => this.#resume())
   }
 
   get #now(): Ms {

@@ -13,11 +13,19 @@ import type { JobCommands } from '../commands.ts'
 const PATIENCE_MS: Ms = 1_000
 /** A branch gets this long to ask for its next recorded call. */
 const NEXT_CALL_MS: Ms = 100
+/** The last part of each such time follows the answer to a ping, so that a worker's stall or distance does not count. */
+const HEARD_MS: Ms = 50
 /** The rank of a call that has ended at another node. It is above that of any call in one attempt. */
 const UNKNOWN_RANK = 10_000
 const RANK_MAX = 999_999_999
 
 export const UNORDERED: Order = { rank: 0, after: '' }
+
+export type OrderHost = {
+  readonly commands: JobCommands
+  /** Pings the worker, and calls `resume` once it has answered. */
+  whenHeard(resume: () => void): Cancel
+}
 
 /** The calls that one step's function makes, or those outside of all steps. */
 type Scope = { last: OrderedCall | null; openCount: number }
@@ -67,7 +75,7 @@ function byRankAndTime(a: OrderedCall, b: OrderedCall): number {
 }
 
 export class CallOrder {
-  readonly #commands: JobCommands
+  readonly #host: OrderHost
   readonly #changed: () => void
   readonly #calls = new Map<string, OrderedCall>()
   readonly #scopes = new Map<number, Scope>()
@@ -79,14 +87,14 @@ export class CallOrder {
   /** How many cells the journal had at the first read; -1: that is not known yet. */
   #storedCount = -1
   #foundCount = 0
-  /** When a recorded call has last ended beside another one, in monotonic time. */
-  #replayedAt: Ms = Number.NEGATIVE_INFINITY
+  /** A recorded call has ended beside another one, and its branch has not had its time since. */
+  #hasReplayed = false
   #patienceMs = PATIENCE_MS
   #stopTimer: Cancel | null = null
 
   /** @param changed is called after a timer has ended calls */
-  constructor(commands: JobCommands, changed: () => void) {
-    this.#commands = commands
+  constructor(host: OrderHost, changed: () => void) {
+    this.#host = host
     this.#changed = changed
   }
 
@@ -183,8 +191,7 @@ export class CallOrder {
 
   /** Whether a branch may be about to ask for further recorded calls. */
   get #isReplaying(): boolean {
-    const age = this.#commands.ports.clock.monotonic() - this.#replayedAt
-    return this.#foundCount < this.#storedCount && age < NEXT_CALL_MS
+    return this.#hasReplayed && this.#foundCount < this.#storedCount
   }
 
   #isNext(call: OrderedCall, { after, rank }: Order): boolean {
@@ -201,7 +208,7 @@ export class CallOrder {
     const completion = call.completion as Completion
     const order = known ?? this.#orderOf(call)
     const isAlone = scope.openCount === 1 && order.after === ''
-    if (known !== null && !isAlone) this.#replayedAt = this.#commands.ports.clock.monotonic()
+    this.#hasReplayed ||= known !== null && !isAlone
     this.enter(call, 'due')
     this.#due.push(call)
     call.completion = null
@@ -223,12 +230,22 @@ export class CallOrder {
     return { after, rank: Math.min(RANK_MAX, (this.#calls.get(after)?.rank ?? UNKNOWN_RANK) + 1) }
   }
 
+  #giveWorker(ms: Ms, next: () => void): void {
+    const { commands } = this.#host
+    this.#stopTimer = commands.after(ms - HEARD_MS, () => {
+      this.#stopTimer = this.#host.whenHeard(() => {
+        this.#stopTimer = commands.after(HEARD_MS, next)
+      })
+    })
+  }
+
   /** Whatever a ready call waits for may never come. */
   #watch(): void {
     if (this.#ready.size === 0 || this.#stopTimer !== null) return
     const hasRecorded = this.#ready.values().some(({ completion }) => completion?.order)
-    this.#stopTimer = this.#commands.after(hasRecorded ? this.#patienceMs : NEXT_CALL_MS, () => {
+    this.#giveWorker(hasRecorded ? this.#patienceMs : NEXT_CALL_MS, () => {
       this.#stopTimer = null
+      if (!hasRecorded) this.#hasReplayed = false
       const [first] = [...this.#ready].filter(call => call.completion?.order).sort(byRankAndTime)
       if (hasRecorded && first !== undefined && this.#counts.reading === 0) {
         this.#patienceMs = NEXT_CALL_MS

@@ -12,7 +12,7 @@ import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason, CellUse, CellUses } from '../work/attempt.ts'
 import type { LinkHost, QueueLink } from '../work/link.ts'
 import type { Turn } from './branches.ts'
-import { UNORDERED } from './call-order.ts'
+import { type OrderHost, UNORDERED } from './call-order.ts'
 import {
   type Answer,
   type CellAnswer,
@@ -45,7 +45,7 @@ export const attemptOver = fail(
 type CellStream = { readonly link: QueueLink; readonly cells: CellSender }
 export type HeldJob = { readonly attempt: Attempt; readonly stream: CellStream }
 
-export interface CellHost extends LinkHost {
+export interface CellHost extends LinkHost, OrderHost {
   /** Undefined: the worker does not hold that job. */
   heldJob(token: string): HeldJob | undefined
   /** For a job that the worker may no longer hold. Undefined: it does not read that stream. */

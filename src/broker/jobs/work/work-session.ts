@@ -73,6 +73,8 @@ export class WorkSession implements QueueHost, CellHost {
   readonly #cells = new CellCalls(this)
   /** What waits until the worker has taken its frames. */
   readonly #undrained: (() => void)[] = []
+  /** What waits until the worker has answered a ping. */
+  readonly #unheard = new Set<() => void>()
   #frame: NodeFrame | null = null
   /** The size of the answers in that frame. */
   #answerBytes = 0
@@ -190,6 +192,10 @@ export class WorkSession implements QueueHost, CellHost {
       if (held.finishSeries(tokens)) continue
       this.giveUp(unknownToken)
       this.#hasLeft = true
+    }
+    if (this.#unheard.size > 0 && (running.length > 0 || held.count === 0)) {
+      for (const resume of this.#unheard) resume()
+      this.#unheard.clear()
     }
     if (drain === true) this.#drain()
     this.proceed()
@@ -324,6 +330,12 @@ export class WorkSession implements QueueHost, CellHost {
   whenDrained(resume: () => void): void {
     if (this.#client.isFull) this.#undrained.push(resume)
     else resume()
+  }
+
+  whenHeard(resume: () => void): Cancel {
+    this.#unheard.add(resume)
+    this.#beat()
+    return () => void this.#unheard.delete(resume)
   }
 
   relocated(queue: WorkedQueue): void {
