@@ -25,7 +25,7 @@ from ._new_job import NewJob
 from ._recorded_error import Record, read_error, write_error
 from ._step_errors import StepErrors
 from ._task_groups import TaskGroups
-from ._turns import Turn, Turns, running_future
+from ._turns import Pauses, Turn, Turns, running_future
 from ._unseen import Branches, current_branch, when_branch_ends
 from ._waits import QueueHandle, children_of, write_sleep, write_timeout
 
@@ -87,7 +87,7 @@ class Journal:
         self.began_at = _clock.now()
         self._lock = threading.RLock()
         self._numbers = itertools.count(1)
-        self._pauses = itertools.count(1)
+        self._pauses = Pauses()
         self._turns = Turns(self._pauses)
         self._open: dict[int, Call] = {}
         self._timed_out: list[tuple[asyncio.Task[Any], str]] = []

@@ -4,15 +4,16 @@ import asyncio
 import itertools
 import threading
 import time
-from collections.abc import Iterator
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import Any
 
 from . import _clock
 
-# The n-th pause of a run takes this time divided by n.
+# The n-th pause since a call began takes this time divided by n, so many parallel calls still end soon.
 _PAUSE_SECONDS = 0.01
+# An earlier pause of the run counts only this much, so a late race still gets a real pause.
+_EARLIER_PAUSE_WEIGHT = 1 / 20
 # The loop rounds a shorter sleep up to this.
 _TIMER_SECONDS = 0.001
 # Each `gather`, `wait` or task between a call and its handler takes up to three.
@@ -31,11 +32,19 @@ async def let_tasks_run() -> None:
         await asyncio.sleep(0)
 
 
+@dataclass
+class Pauses:
+    """The pauses of one run."""
+
+    count: int = 0
+
+
 @dataclass(eq=False)
 class Turn:
     """The place of one call among those that have the same enclosing step."""
 
     began: int
+    earlier_pauses: int
     after: Turn | None = None
     previous: str | None = None
     """It is fixed when the call ends."""
@@ -46,7 +55,7 @@ class Turn:
 class Turns:
     """The calls that have the same enclosing step, or none. Any thread may use it."""
 
-    def __init__(self, pauses: Iterator[int]) -> None:
+    def __init__(self, pauses: Pauses) -> None:
         self._pauses = pauses
         self._lock = threading.Lock()
         self._ticks = itertools.count(1)
@@ -54,7 +63,7 @@ class Turns:
         self._ended = (0, "")
 
     def begin(self) -> Turn:
-        return Turn(next(self._ticks))
+        return Turn(next(self._ticks), self._pauses.count)
 
     def previous(self, turn: Turn) -> str:
         """Returns the name of the last call that has ended while this one was open."""
@@ -88,11 +97,11 @@ class Turns:
 
     def wait_in_thread(self, turn: Turn) -> None:
         if after := self._overlapping(turn):
-            time.sleep(max(0, self._pause_after(after.woken.result())))
+            time.sleep(max(0, self._pause_of(turn, after.woken.result())))
 
     async def wait_in_task(self, turn: Turn) -> None:
         if after := self._overlapping(turn):
-            if (pause := self._pause_after(await asyncio.wrap_future(after.woken))) >= _TIMER_SECONDS:
+            if (pause := self._pause_of(turn, await asyncio.wrap_future(after.woken))) >= _TIMER_SECONDS:
                 await asyncio.sleep(pause)
             await let_tasks_run()
 
@@ -100,5 +109,7 @@ class Turns:
         after = turn.after
         return after if after and (not after.woken.done() or after.woke > turn.began) else None
 
-    def _pause_after(self, woke_at: float) -> float:
-        return woke_at + _PAUSE_SECONDS / next(self._pauses) - _clock.now()
+    def _pause_of(self, turn: Turn, woke_at: float) -> float:
+        self._pauses.count += 1
+        number = self._pauses.count - turn.earlier_pauses * (1 - _EARLIER_PAUSE_WEIGHT)
+        return woke_at + _PAUSE_SECONDS / max(1, number) - _clock.now()
