@@ -18,7 +18,7 @@ const (
 	tenantBytesMax = 64
 )
 
-var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace", "@tenant", "@from", "@first", "@parent", "id-request"}
+var ownFields = []string{"data", "id", "order", "timeout-ms", "keep-result", "id-unique", "id-replace", "@tenant", "@from", "@first", "@parent", "@origin", "id-request"}
 
 // AddOptions are those of [Queue.Add]. Only one of Delay, At and Every may be set.
 type AddOptions struct {

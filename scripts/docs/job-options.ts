@@ -58,9 +58,17 @@ export function optionsIn(proto: string): Row[] {
   })
 }
 
-/** The broker adds `@from` and `@first` to a job that passes through a backlog, and `@parent` to a child. */
+/** The broker adds `@from` and `@first` in a backlog, `@parent` to a child, and `@origin` to a job that moves. */
 export function ownFieldsOf(rows: readonly Row[]): string[] {
-  return ['data', ...rows.map(({ field }) => field), '@from', '@first', '@parent', 'id-request']
+  return [
+    'data',
+    ...rows.map(({ field }) => field),
+    '@from',
+    '@first',
+    '@parent',
+    '@origin',
+    'id-request',
+  ]
 }
 
 /** A comment on a property, whose lines have at most 120 columns. */

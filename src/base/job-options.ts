@@ -47,7 +47,7 @@ export const JOB_OPTIONS: readonly JobOption[] = [
 ]
 
 /** Middleware cannot set fields with these names. The last one is the outbox's. */
-export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace","@tenant","@from","@first","@parent","id-request"]
+export const OWN_FIELDS: readonly string[] = ["data","id","order","timeout-ms","keep-result","id-unique","id-replace","@tenant","@from","@first","@parent","@origin","id-request"]
 
 /** A job has at most so many further fields. Its own do not count, not even `order`. Workers get no more. */
 export const FURTHER_FIELDS_MAX = 64

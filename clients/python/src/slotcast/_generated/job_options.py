@@ -5,7 +5,7 @@ from typing import TypedDict
 
 from .._arguments import Duration, flag, milliseconds, name_of
 
-OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace","@tenant","@from","@first","@parent","id-request"])
+OWN_FIELDS = frozenset(["data","id","order","timeout-ms","keep-result","id-unique","id-replace","@tenant","@from","@first","@parent","@origin","id-request"])
 FURTHER_FIELDS_MAX = 64
 # For each field: the key and the type of its option in JSON.
 OPTION_OF_FIELD: dict[str, tuple[str, type]] = {

@@ -27,6 +27,7 @@ public abstract class EntryOptions {
       "@from",
       "@first",
       "@parent",
+      "@origin",
       "id-request");
 
   final JobOuterClass.NewJob job;
