@@ -39,7 +39,7 @@ const PAGE_RECORDS = 128
 const IDS_MAX = 2_000_000
 
 /** The add that has taken an id last. */
-type NewAdd = Pick<TableRecord, 'addedAt' | 'rememberMs' | 'isUnique'> & {
+type NewAdd = Pick<TableRecord, 'addedAt' | 'rememberMs' | 'isUnique' | 'replaces'> & {
   readonly hasEnded: boolean
 }
 type LostJob = { readonly entryId: StreamId; readonly id: string; readonly add: NewAdd }
@@ -117,9 +117,9 @@ export class AddedAgain {
     this.#hasNewTables = false
     const adds = new Map<string, NewAdd>()
     for await (const record of this.#newRecords(database, queue)) {
-      const { id, addedAt, rememberMs, isUnique } = record
+      const { id, addedAt, rememberMs, isUnique, replaces } = record
       if (record.isRequest || addedAt < this.#time || adds.has(id)) continue
-      adds.set(id, { addedAt, rememberMs, isUnique, hasEnded: isFinished(record) })
+      adds.set(id, { addedAt, rememberMs, isUnique, replaces, hasEnded: isFinished(record) })
       this.#idsLeft -= 1
     }
     this.#adds.set(`${database} ${queue}`, adds)
@@ -197,12 +197,15 @@ function namesakesIn(
     const enteredAt = Number((backlogIdOf(entry) ?? entryId).ms)
     if (add === undefined || add.addedAt <= enteredAt) return true
     if (groups.length > 0 && groups.every(name => hasPassed(stream, entryId, name))) return true
+    // `unique` would have added the new job all the same, and the additional groups must get both.
+    const isUnique = add.isUnique || isUniqueOrReplaces(entry)
+    const replaces = add.replaces || findValue(entry, JOB_FIELDS.replace) >= 0
+    if (isUnique && !replaces && hasPassed(stream, entryId)) return true
     // The default period counts from the due time. That of the lost job is taken to be as long as the new one.
     const notes = isQueue || add.rememberMs !== REMEMBER_DEFAULT_MS ? null : readNotes(entry)?.notes
     const from = (notes && numberOf(notes, '@at', TIME_MAX)) ?? enteredAt
     const hasBegun = isQueue && stream.queue?.journals?.has(inQueue(entryId)) === true
-    const keepsId = add.isUnique || hasBegun || isUniqueOrReplaces(entry)
-    if (keepsId || add.addedAt < from + add.rememberMs) lost.push({ entryId, id, add })
+    if (isUnique || hasBegun || add.addedAt < from + add.rememberMs) lost.push({ entryId, id, add })
     return true
   })
   return lost

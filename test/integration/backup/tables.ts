@@ -119,6 +119,24 @@ export const TABLES: Cases = {
     assert.deepEqual([await dataOf('delayed'), await dataOf('running')], [['delayed new'], []])
   },
 
+  async 'an additional group gets a lost unique job that was done before its id was added again'(
+    rig,
+  ) {
+    const define = 'XJOB DEFINE q {"groups":["audit"]}'
+    const job = (data: string) =>
+      `XADD q JOB ${HOUR} TABLE * data ${data} id a id-unique unfinished`
+    await rig.lines(define, job('lost'))
+    await finishAll(rig, 'q')
+    await rig.backUp()
+    await rig.lines('DEL q {q}:@jobs', define, job('new'))
+    await rig.restore('--keys', 'q')
+    const dataFor = async (group: string) => {
+      const read = await rig.lines(`XREADGROUP GROUP ${group} w COUNT 9 STREAMS q >`)
+      return JSON.stringify(read).match(/lost|new/g)
+    }
+    assert.deepEqual([await dataFor('workers'), await dataFor('audit')], [['new'], ['lost', 'new']])
+  },
+
   async 'a queue gets the ids of its old partitions, and the other way round'(_, rig) {
     for (const [from, to] of [
       [0, 3],
