@@ -100,3 +100,20 @@ test('keys and replays', { timeout: 120_000, concurrency: true }, t =>
     await client.close()
   }),
 )
+
+test('queues with one name in two databases give different keys', { timeout: 120_000 }, () =>
+  LocalCluster.run({ nodes: 1, noSlots: true }, async cluster => {
+    const keys = []
+    for (const database of [0, 1]) {
+      const client = await connect(cluster.grpcAddress(1), { connectMs: 10_000, database })
+      // Like a stream of release 0.6, one whose first entry was no job has drawn no random number.
+      await client.command('XADD', 'q', '1-0', 'other', '1')
+      await client.command('XDEL', 'q', '1-0')
+      await client.command('XADD', 'q', '2-0', 'data', '1')
+      client.queue('q').work(job => void keys.push(job.idempotencyKey))
+      await until(() => keys.length > database, 'the job')
+      await client.close()
+    }
+    assert.notEqual(keys[0], keys[1])
+  }),
+)

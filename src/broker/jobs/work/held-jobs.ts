@@ -71,7 +71,7 @@ export class HeldJobs {
     this.#reportsStarts = open.reportsStarts === true
     this.#takesSeries = open.takesSeries === true
     this.#takesFullSeries = open.takesFullSeries === true
-    this.#keyOf = keyMakerOf(latin1Of(open.group))
+    this.#keyOf = keyMakerOf(latin1Of(open.group), commands.caller.database)
     this.#commands = commands
     this.#queues = queues
     this.#out = out

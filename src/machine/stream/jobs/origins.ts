@@ -1,10 +1,11 @@
 // The origin of a job, of which its idempotency key is made (docs/internals/decisions/0065-idempotency-keys.md).
 //
 //   origin := source . ID of its first entry [.r replay]
-//   key    := job. origin [.g digest of an additional group]
+//   key    := job. origin [.g digest of an additional group] [.d number of another database than 0]
 //
 // A job that stays in its first entry stores nothing. From JOB_KEYS_LEVEL on, one that moves takes a field along.
 
+import type { Database } from '../../../base/database.ts'
 import { JOB_KEYS_LEVEL, type Level } from '../../../base/level.ts'
 import { birthOf, digestOf, withArrival } from '../births.ts'
 import { laterKeyOf } from '../delivery/companions.ts'
@@ -55,9 +56,10 @@ export function originOf(pattern: string, entry: string, field?: string): string
   return at < 0 ? field : field.split(REPLAY, 1)[0] + pattern.slice(at)
 }
 
-/** Returns what makes an origin into the key that the group `name` gets. */
-export function keyMakerOf(name: string): (origin: string) => string {
-  const suffix = name === WORKERS ? '' : `.g${digestOf(name)}`
+/** Returns what makes an origin into the key that the group `name` gets. Two databases may have equal origins. */
+export function keyMakerOf(name: string, database: Database = 0): (origin: string) => string {
+  const suffix =
+    (name === WORKERS ? '' : `.g${digestOf(name)}`) + (database === 0 ? '' : `.d${database}`)
   return origin => `job.${origin}${suffix}`
 }
 
