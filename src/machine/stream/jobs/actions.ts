@@ -92,16 +92,21 @@ function rememberFromNow({ state, key, now }: JobQueue, id: string): void {
   shortenId(state, key, id, now + (readRecord(state, key, id)?.rememberMs ?? 0))
 }
 
-/** Deletes the job that `id` names, and all earlier ones with that id that are unfinished. The named one goes last. */
+/**
+ * Deletes the job that `id` names, and all earlier ones with that id that are unfinished. The named one goes last.
+ *
+ * @param named `id`, or the entry of its job if that is being replayed
+ */
 export function removeNamesakes(
   queue: JobQueue,
   id: string,
+  named: JobSelector,
   at: ApplyContext,
 ): boolean | typeof REMOVAL_GOES_ON {
   const { state, key, groupName } = queue
   const search =
     at.level >= NAMESAKES_LEVEL && groupName === WORKERS ? searchEarlier(state, key, id) : null
-  if (search === null) return removeJob(queue, id, at)
+  if (search === null) return removeJob(queue, named, at)
   const { record, jobs, rest } = search
   let hasRemoved = false
   for (const location of jobs) {
@@ -112,7 +117,7 @@ export function removeNamesakes(
   }
   record.namesakes = { ...namesakesOf(record, at.now), earlier: rest }
   JobTable.of(state, key)?.rewrite(record, at.now)
-  return rest !== null ? REMOVAL_GOES_ON : removeJob(queue, id, at) || hasRemoved
+  return rest !== null ? REMOVAL_GOES_ON : removeJob(queue, named, at) || hasRemoved
 }
 
 /** The jobs to which an id may go back. A range that begins at 0-0 is a guess, and too wide for each of many removals. */

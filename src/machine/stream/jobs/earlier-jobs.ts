@@ -40,7 +40,9 @@ export function searchEarlier(
       const noted = location === 'later' ? readNotes(entry) : null
       if (scopedIdOf(noted?.own ?? entry) !== id) return false
       if (location === 'queue' && hasPassed(stream, entryId)) return false
-      return record.location !== location || !equalIds(record.entryId, entryId)
+      // The record of a job that is being replayed says that it is done.
+      const own = record.location === 'done' ? 'queue' : record.location
+      return own !== location || !equalIds(record.entryId, entryId)
     }
     const [found, cutAt] = search(stream, from, earlier.to, fits)
     for (const entryId of found) jobs.push({ location, entryId })

@@ -5,7 +5,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type EntryFields, findValue } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
-import { equalIds, type StreamId } from '../stream-id.ts'
+import { compareIds, equalIds, type StreamId } from '../stream-id.ts'
 import { scopedIdOf } from '../tenants/names.ts'
 import { JOB_FIELDS, jobIdOf } from './format.ts'
 import type { JobLocation, JobRecord } from './job-record.ts'
@@ -43,8 +43,6 @@ export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocat
   if (at.level < NAMESAKES_LEVEL || jobIdOf(entry) === '') return
   const [table, id] = [JobTable.of(state, key), scopedIdOf(entry)]
   const record = table?.find(id, false, true) ?? null
-  if (record === null && to.location === 'dead' && isUniqueOrReplaces(entry))
-    recordAgain(queue, entry, to)
   if (record === null) return
   const string = stringRecordOf(state, key, id)
   if (string?.location === to.location && equalIds(string.entryId, to.entryId)) return
@@ -56,14 +54,39 @@ export function noteUnnamedMove(queue: OnQueue, entry: EntryFields, to: JobLocat
   table?.rewrite(record, at.now)
 }
 
-/** A replay can kill a job whose record has expired. Without a record it would count as superseded. */
-function recordAgain({ state, key, at }: OnQueue, entry: EntryFields, letter: JobLocation): void {
-  const record = newTableRecord(scopedIdOf(entry), letter, 1, at.now)
-  record.namesakes = namesakesOf(record, at.now)
-  record.isUnique = true
+/**
+ * The job `entry` has ended in `workers`, and no record in the table has followed it.
+ *
+ * A replay can kill a job whose record has expired. Without a record it would count as superseded, so it gets one that
+ * has no time of an add. That is a guess, which yields when the replay comes to a newer job with the id.
+ *
+ * @param letterId null: it is done
+ */
+export function noteUnnamedEnd(
+  queue: OnQueue,
+  entry: EntryFields,
+  entryId: StreamId,
+  letterId: StreamId | null,
+): void {
+  const { state, key, at } = queue
+  if (at.level < NAMESAKES_LEVEL || jobIdOf(entry) === '') return
+  const id = scopedIdOf(entry)
+  const former = JobTable.of(state, key)?.find(id, false, true) ?? null
+  const needsRecord = letterId !== null && isUniqueOrReplaces(entry)
+  const takesId =
+    former === null
+      ? needsRecord
+      : former.addedAt === 0 && compareIds(former.first.entryId, entryId) < 0
+  if (!takesId) {
+    if (letterId !== null) noteUnnamedMove(queue, entry, { location: 'dead', entryId: letterId })
+    return
+  }
+  const record = forgottenRecordOf(id, entryId, at.now)
+  if (needsRecord) Object.assign(record, { isGone: false, location: 'dead', entryId: letterId })
+  record.isUnique = isUniqueOrReplaces(entry)
   record.replaces = findValue(entry, JOB_FIELDS.replace) >= 0
-  record.takenUntil = 0
-  JobTable.open(state, key, at, at.now + LOOK_MS)?.append(record, null, at.now)
+  record.namesakes = inheritedBy(state, key, record, former, former?.isGone ? null : former)
+  JobTable.open(state, key, at, at.now + LOOK_MS)?.append(record, former, at.now)
 }
 
 /** The job `entry` has died in an additional group. The record of its id must last as long as that dead letter. */

@@ -55,7 +55,7 @@ import { JOB_FIELDS, jobIdOf, WORKERS } from './format.ts'
 import type { JobLocation, JobRecord } from './job-record.ts'
 import { doneJobBytes } from './latest-done.ts'
 import { locationText } from './location-text.ts'
-import { noteDeathInGroup, noteUnnamedMove } from './namesake-events.ts'
+import { noteDeathInGroup, noteUnnamedEnd, noteUnnamedMove } from './namesake-events.ts'
 import { writeRecord } from './queue-keys.ts'
 import { queueStateOf } from './queue-state.ts'
 import { decodeRecord, newRecord, recordKeyOf } from './record.ts'
@@ -407,7 +407,10 @@ function noteDone(
   const tailBytes = records.table?.stream.runs.tail.sealedBytes ?? 0
   const isFull = step.state.shared.growth.isShort && tailBytes > FULL_TABLE_BYTES
   const reached = isFull ? { ...records, table: null } : records
-  return update(step, entry, { location: 'queue', entryId }, change, reached)
+  const named = update(step, entry, { location: 'queue', entryId }, change, reached)
+  if (named === null && reached.table !== null && step.stream.trail?.replays.groups.has(WORKERS))
+    noteUnnamedEnd(step, entry, entryId, null)
+  return named
 }
 
 function noteLatest(step: DeliveryStep, id: string, endedAt: Ms, entryId: StreamId): void {
@@ -440,7 +443,7 @@ function die(step: DeliveryStep, { group, entryId, entry, letterId, attempt }: D
     record.location = 'dead'
     record.entryId = letterId
   })
-  if (named === null) noteUnnamedMove(step, entry, { location: 'dead', entryId: letterId })
+  if (named === null) noteUnnamedEnd(step, entry, entryId, letterId)
   moveJournal(step, { location: 'queue', entryId }, { location: 'dead', entryId: letterId })
   if (!isReplay) tellParent(step, entry, () => ({ state: 'dead', text: attempt.reason }))
 }

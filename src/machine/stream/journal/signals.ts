@@ -103,14 +103,21 @@ function signalJob(
  * A job that `replace` has added takes the `id` of one that has begun, and waits behind it. A signal by that `id` goes
  * to the earlier job, or both would wait for ever. This changes nothing, so forecasts use it.
  *
+ * @param replayed the entry of the job that `id` names, if that has ended and is being replayed
  * @returns the earlier job; null: there is none
  */
-export function begunNamesakeOf(state: Keyspace, queue: string, id: string): JobLocation | null {
+export function begunNamesakeOf(
+  state: Keyspace,
+  queue: string,
+  id: string,
+  replayed: JobLocation | null,
+): JobLocation | null {
   const record = journalsOf(state, queue)?.size ? JobTable.of(state, queue)?.find(id) : null
-  if (!record?.replaces || isFinished(record)) return null
+  if (!record?.replaces || (replayed === null && isFinished(record))) return null
+  const newest = replayed ?? record
   const stream = inspectStreamAt(state, queue, 'queue')
   const management = stream?.groups.get(WORKERS)?.management
-  const stored = inspectStreamAt(state, queue, record.location)?.get(record.entryId)
+  const stored = inspectStreamAt(state, queue, newest.location)?.get(newest.entryId)
   if (!stream || !management?.lanes || !stored) return null
   const { lanes, settings } = management
   const lane = laneOf(lanes, stored, settings.orderBy, tenantOf(stored))

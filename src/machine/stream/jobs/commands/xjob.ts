@@ -244,7 +244,7 @@ function forecast(state: Keyspace, argv: Argv, at: Forecasting, named: Named): v
   if (isError(current)) return
   const job = orReplayed(state, key, current, state.shared.level)
   const removes = name === WORKERS && argv.is(1, 'REMOVE')
-  if (removes && typeof job === 'string') foreseeEarlier(state, key, job, true, at)
+  if (removes && typeof current === 'string') foreseeEarlier(state, key, current, true, at)
   const found = typeof job === 'string' ? inspectRecord(state, key, job) : job
   if (found === null) return
   const own = foreseeAction(state, key, name, found, at)
@@ -308,8 +308,8 @@ type Act = (
 
 /** A removal with a condition means only the job that was listed. */
 const remove: Act = (queue, selector, at, { job, only }) =>
-  typeof job === 'string' && typeof selector === 'string' && only === null
-    ? removeNamesakes(queue, selector, at)
+  typeof job === 'string' && only === null
+    ? removeNamesakes(queue, job, selector, at)
     : removeJob(queue, selector, at)
 
 function writing(name: string, act: Act): CommandSpec {
@@ -355,10 +355,9 @@ function parseSignal(argv: Argv): Signal | ErrorReply {
 
 function addresseeOf(state: Keyspace, named: Named): JobSelector | ErrorReply {
   const current = currentOf(state, named, JOURNAL_LEVEL)
-  const job = isError(current)
-    ? current
-    : orReplayed(state, named.key, current, state.shared.level, true)
-  return typeof job === 'string' ? (begunNamesakeOf(state, named.key, job) ?? job) : job
+  if (typeof current !== 'string') return current
+  const job = orReplayed(state, named.key, current, state.shared.level, true)
+  return begunNamesakeOf(state, named.key, current, typeof job === 'string' ? null : job) ?? job
 }
 
 /** It changes nothing, so forecasts use it. */

@@ -5,13 +5,13 @@ import { type ApplyContext, type Forecasting, isError } from '../../../command.t
 import { deleteKey } from '../../../keys/commands/deletion.ts'
 import type { Keyspace } from '../../../keys/keyspace.ts'
 import { array, fail, integer, ONE, type Reply, ZERO } from '../../../replies/reply.ts'
-import type { EntryFields } from '../../delivery/notes.ts'
+import { type EntryFields, findValue, wordAt } from '../../delivery/notes.ts'
 import { foreseeCancel, storedAt } from '../../extents/forecasts.ts'
 import { foreseeAlone } from '../../extents/removals.ts'
 import { scopedIdOf } from '../../tenants/names.ts'
 import { replaceEntry } from '../actions.ts'
 import { follow } from '../following.ts'
-import { WORKERS } from '../format.ts'
+import { JOB_FIELDS, WORKERS } from '../format.ts'
 import { type FoundJob, JobQueue } from '../job-queue.ts'
 import type { JobLocation } from '../job-record.ts'
 import { locationReply } from '../location-text.ts'
@@ -28,7 +28,7 @@ import { idKeyOf } from '../record.ts'
 import { inspectRecord, isOfTwin, isTakenIn, readRecord, stringsOf } from '../records.ts'
 import { foreseeRecord, storedTableOf } from './forecasts.ts'
 import { JobTable } from './job-table.ts'
-import { inheritedBy } from './namesakes.ts'
+import { inheritedBy, withOtherKeys } from './namesakes.ts'
 import { tableKeyOf } from './table-key.ts'
 import { newTableRecord, type TableRecord } from './table-record.ts'
 
@@ -81,9 +81,11 @@ export class TableAdd {
     const added = append()
     if (added.kind !== 'id') return added
     const first: JobLocation = { location, entryId: added.id }
+    const isInLine =
+      !replaces || this.#at.level < NAMESAKES_LEVEL || hasKeyOf(queue as JobQueue, first, job)
     const isReplaced = replaces && job?.location === 'later'
     if (isReplaced) replaceEntry(queue as JobQueue, job, first, this.#at)
-    this.#write(first, former, isReplaced)
+    this.#write(first, former, isReplaced, isInLine)
     this.#noteRequest(first, answered)
     return array([locationReply(first), isReplaced ? REPLACED : ZERO])
   }
@@ -104,7 +106,12 @@ export class TableAdd {
     return found(former.first)
   }
 
-  #write(first: JobLocation, former: TableRecord | null, isReplaced: boolean): void {
+  #write(
+    first: JobLocation,
+    former: TableRecord | null,
+    isReplaced: boolean,
+    isInLine: boolean,
+  ): void {
     const [state, { key, id }, { now }] = [this.#state, this.#job, this.#at]
     const { isUnique, replaces } = this.#options
     const { rememberMs, readyAt, takenUntil } = periodsOf(this.#job, this.#at)
@@ -122,6 +129,7 @@ export class TableAdd {
     if (this.#at.level >= NAMESAKES_LEVEL) {
       const named = recordKey !== null ? readRecord(state, key, id) : former?.isGone ? null : former
       record.namesakes = inheritedBy(state, key, record, former, isReplaced ? null : named)
+      if (!isInLine) record.namesakes = withOtherKeys(record.namesakes)
     }
     for (const own of [idKey, recordKey]) if (own !== null) deleteKey(state, own)
     this.#append(record, former)
@@ -151,6 +159,17 @@ function jobOf(queue: JobQueue, id: string): FoundJob | null {
   const location = job === null ? locateByIdKey(queue.state, queue.key, id) : null
   const named = location === null ? null : queue.find(location)
   return named?.id === id ? named : job
+}
+
+/** Whether the job that was just `added` has the ordering key of `job`. */
+function hasKeyOf(queue: JobQueue, added: JobLocation, job: FoundJob | null): boolean {
+  const entry = job?.fields && queue.streamAt(added.location)?.get(added.entryId)
+  return !!job?.fields && !!entry && orderOf(entry) === orderOf(job.fields)
+}
+
+function orderOf(entry: EntryFields): string | null {
+  const at = findValue(entry, JOB_FIELDS.order)
+  return at < 0 ? null : wordAt(entry, at)
 }
 
 /** A producer of 0.3 writes no record, so only its id key leads to the job. */

@@ -26,17 +26,27 @@ export function namesakesOf(record: TableRecord, now: Ms): Namesakes {
   const { namesakes, isUnique, replaces } = record
   if (namesakes === null && !isUnique) return NONE
   const everywhere = { from: MIN_ID, to: { ms: now, seq: MAX_ID.seq }, isOrdered: true }
-  const known = namesakes ?? { ...NONE, diedAt: now, earlier: replaces ? everywhere : null }
-  // Jobs with `replace` end in the order of their adds.
+  const known: Namesakes = namesakes ?? {
+    ...NONE,
+    diedAt: now,
+    earlier: replaces ? everywhere : null,
+  }
+  // Jobs with `replace` and one ordering key end in the order of their adds.
   const hasEnded = record.location === 'done' || record.location === 'dead'
-  return replaces && hasEnded && known.earlier?.isOrdered ? { ...known, earlier: null } : known
+  const isLast = replaces && known.earlier?.isOrdered && !known.earlier.hasOtherKeys
+  return isLast && hasEnded ? { ...known, earlier: null } : known
 }
 
 /** Notes an unfinished job that the record does not name. @param replaces that job was added with `replace` */
 export function withEarlier(known: Namesakes, entryId: StreamId, replaces: boolean): Namesakes {
   const { from = entryId, to = entryId, isOrdered = true } = known.earlier ?? {}
   const range = { from: earlierId(from, entryId), to: laterId(to, entryId) }
-  return { ...known, earlier: { ...range, isOrdered: isOrdered && replaces } }
+  return { ...known, earlier: { ...known.earlier, ...range, isOrdered: isOrdered && replaces } }
+}
+
+/** Notes that the job which takes the id does not wait behind the earlier ones. */
+export function withOtherKeys(known: Namesakes | null): Namesakes | null {
+  return known?.earlier ? { ...known, earlier: { ...known.earlier, hasOtherKeys: true } } : known
 }
 
 export function withDeath(known: Namesakes, letterId: StreamId): Namesakes {

@@ -3,7 +3,7 @@
 //   record := varint sequence of the entry, body
 //   body   := varint flags, varint time of writing, varint time of the entry, [ID of the first entry], varint x 2,
 //             time x 5, text x 4, [tenant of the backlog], [namesakes]
-//   namesakes := varint 0: no earlier jobs, 1: unordered, 2: ordered; [ID x 2], time x 3     (from NAMESAKES_LEVEL on)
+//   namesakes := varint 0: no earlier jobs, 1: unordered, 2: ordered, 3: with several keys; [ID x 2], time x 3     (from NAMESAKES_LEVEL on)
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
 // The numbers, times and texts are in the order of `TableRecord`. The jobs of a batch have equal bodies
@@ -46,8 +46,10 @@ const EAGER_RESULT_BYTES_MAX = 16 * 1024
 export type EarlierJobs = {
   readonly from: StreamId
   readonly to: StreamId
-  /** All were added with `replace`, so none is delayed, and they end in the order of their adds. */
+  /** All were added with `replace`, so none is delayed. With one ordering key they end in the order of their adds. */
   readonly isOrdered: boolean
+  /** Their ordering keys may differ from that of the present job, so they may outlast it. */
+  readonly hasOtherKeys?: boolean
 }
 
 /** What a record knows of the other jobs with its id (namesakes.ts). A time of 0 means none. */
@@ -204,7 +206,8 @@ function flagsOf(record: TableRecord): number {
 
 function writeNamesakes(bytes: Buffer, start: number, namesakes: Namesakes, writtenAt: Ms): number {
   const { earlier, diedAt, takenAt, keptUntil } = namesakes
-  let at = writeVarint(bytes, start, earlier === null ? 0 : 1 + Number(earlier.isOrdered))
+  const kind = earlier === null ? 0 : !earlier.isOrdered ? 1 : earlier.hasOtherKeys ? 3 : 2
+  let at = writeVarint(bytes, start, kind)
   for (const { ms, seq } of earlier === null ? [] : [earlier.from, earlier.to])
     at = writeVarint(bytes, writeVarint(bytes, at, ms), seq)
   for (const time of [diedAt, takenAt, keptUntil]) at = writeTime(bytes, at, time, writtenAt)
@@ -213,8 +216,9 @@ function writeNamesakes(bytes: Buffer, start: number, namesakes: Namesakes, writ
 
 function readNamesakes(reader: Reader, writtenAt: Ms): Namesakes {
   const kind = reader.count()
+  const range = kind === 0 ? null : { from: readId(reader), to: readId(reader) }
   return {
-    earlier: kind === 0 ? null : { from: readId(reader), to: readId(reader), isOrdered: kind > 1 },
+    earlier: range && { ...range, isOrdered: kind > 1, hasOtherKeys: kind > 2 },
     diedAt: readTime(reader, writtenAt),
     takenAt: readTime(reader, writtenAt),
     keptUntil: readTime(reader, writtenAt),

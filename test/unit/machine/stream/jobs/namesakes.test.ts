@@ -302,3 +302,69 @@ test('a replica foresees what it reads of namesakes on disk', t => {
   assert.equal(unforeseen.mock.callCount(), 0)
   assert.ok(snapshotBytes(follower.machine).equals(snapshotBytes(q.machine)))
 })
+
+test('an id reaches an earlier edit with another ordering key after the newest has ended', () => {
+  const q = queueAt()
+  q.add('a', edit('slow'))
+  take(q)
+  for (const data of ['1', '2']) {
+    q.add('a', { data, fields: 'id-replace 1 order b' })
+    q.finish()
+  }
+  q.pass(3 * DAY)
+  assert.equal(q.run('XJOB SIGNAL q ID a approval 1'), 'accepted')
+  assert.equal(q.run('XJOB REMOVE q ID a'), 1)
+  assert.equal(q.run('XLEN q'), 0)
+})
+
+function keeping() {
+  const q = queueAt()
+  q.run('XCFGSET q MAXLEN 100 ACKED')
+  return q
+}
+
+for (const [kind, job] of Object.entries({ edit, 'unique job': unique }))
+  for (const newestDies of [true, false])
+    test(`an old ${kind} that a late replay has killed yields to a newer one that ${newestDies ? 'dies' : 'is done'}`, () => {
+      const q = keeping()
+      for (const data of ['oldest', 'old', 'new']) {
+        q.add('a', job(data))
+        q.finish()
+      }
+      q.pass(DAY)
+      assert.equal(q.table, null)
+      q.run('XGROUP SETID q workers 0')
+      kill(q)
+      kill(q)
+      if (newestDies) kill(q)
+      else q.finish()
+      q.pass(DAY)
+      assert.deepEqual(redrive(q), [Number(newestDies), 2])
+      assert.deepEqual(dataOf(q, 'waiting'), newestDies ? ['new'] : [])
+    })
+
+test('in a replay, a signal by id wakes the earlier edit that holds up the newest', () => {
+  const q = keeping()
+  for (const data of ['old', 'new']) {
+    q.add('a', edit(data))
+    q.finish()
+  }
+  q.run('XGROUP SETID q workers 0')
+  const old = take(q)
+  q.run(`XJOB OPEN q w ${old} 1 go SIGNAL ${DAY}`)
+  q.run(`XJOB PARK q w ${old} 1 1 go`)
+  assert.equal(take(q), undefined)
+  assert.equal(q.run('XJOB SIGNAL q ID a go 1'), 'accepted')
+  assert.equal(take(q), old)
+})
+
+test('a removal by id ends the replay of the newest job, and an earlier job that is unfinished', () => {
+  const q = keeping()
+  q.add('a', { data: 'slow', options: `DELAY ${DAY}` })
+  q.pass(2_000)
+  q.add('a')
+  q.finish()
+  q.run('XGROUP SETID q workers 0')
+  assert.deepEqual([q.run('XJOB REMOVE q ID a'), q.run('XJOB REMOVE q ID a')], [1, 0])
+  assert.deepEqual([...dataOf(q, 'waiting'), ...dataOf(q, 'delayed')], [])
+})
