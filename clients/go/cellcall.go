@@ -95,7 +95,7 @@ func (j *journal) begin(c *cellCall) error {
 	case j.fatal != nil:
 		return c.stopSteps(j.fatal)
 	case j.parked != nil:
-		j.noteRefusal()
+		j.noteLate(0)
 		return c.stopSteps(ErrParked)
 	case j.ending != nil || j.hasReturned && c.inside == nil:
 		return errHandlerEnded
@@ -178,6 +178,7 @@ func (c *cellCall) step(ctx context.Context, run func(context.Context) ([]byte, 
 	ctx = c.contextOfFunction(ctx)
 	result, err := c.runFunction(ctx, run)
 	if stop := c.stoppedBy.Load(); stop != nil {
+		c.journal.noteOutlasting(err, c)
 		err = *stop
 	}
 	if err == nil {

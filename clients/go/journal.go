@@ -50,6 +50,7 @@ type journal struct {
 	pauses       int
 
 	parked      []string // the names that have got the answer `park`
+	parkedCalls []*cellCall
 	parkedAt    time.Time
 	knowsParked map[string]bool // the goroutines that have got ErrParked from the node
 	isLate      bool            // the node has been told of a late branch
@@ -105,7 +106,9 @@ func (a *attempt) closeJournal(err error) ending {
 	}
 	j := a.journal.Load()
 	if end, isFirst := j.awaitCalls(err); isFirst {
-		*end = j.endingOf(err)
+		if *end = j.endingOf(err); end.parked != nil {
+			j.noteOutlasting(err, nil)
+		}
 	}
 	return *j.ending
 }
@@ -261,6 +264,7 @@ func (j *journal) answer(r *cellRequest, answer *pb.CellAnswer) {
 	case goesOn || answer.GetError() != nil:
 	case answer.GetPark():
 		if !r.isCancelled {
+			j.parkedCalls = append(j.parkedCalls, r.call)
 			j.parked, j.parkedAt = append(j.parked, r.wire.Name), cmp.Or(j.parkedAt, time.Now())
 		}
 		j.giveTurn(r)

@@ -268,3 +268,21 @@ func TestOnlyAnotherGoroutineIsALateBranch(t *testing.T) {
 		equal(t, []any{late.Token, late.Cell, late.After.AsDuration()}, []any{"a7z", "nap", time.Minute})
 	})
 }
+
+func TestAHandlerThatOutlastsALosingWaitGetsAnotherRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := play(t, Middleware{}, func(ctx context.Context, job Job[int]) error {
+			go job.Sleep(ctx, "loser", time.Hour)
+			time.Sleep(time.Millisecond)
+			job.Step(ctx, "winner", failing(nil))
+			time.Sleep(time.Minute)
+			return nil
+		})
+		time.Sleep(time.Second)
+		asked := p.asked()
+		p.answer(asked[1], isStored)
+		p.answer(asked[0], parks)
+		time.Sleep(time.Hour)
+		equal(t, p.nextFrame().Late[0].After.AsDuration() > time.Minute, true)
+	})
+}

@@ -30,6 +30,8 @@ final class Journal {
   static final int REQUEST_BYTES_MAX = 31 << 20;
   /** The answer to a wait that the handler no longer wants. */
   private static final CellAnswer DROPPED = CellAnswer.newBuilder().build();
+  /** Code that has outlasted a wait gets more time than a late call, since it may be slower in the next run. */
+  private static final Duration OUTLASTING_MARGIN = Duration.ofSeconds(1);
 
   private final Attempt<?> attempt;
   private final Attempt.Host host;
@@ -43,6 +45,7 @@ final class Journal {
   private final Set<CellCall> running = new HashSet<>();
   private int calls;
   private final Set<String> parkedAt = new LinkedHashSet<>();
+  private final List<CellCall> parkedCalls = new ArrayList<>();
   private long parkedNanos;
   /** The threads that have got a ParkedException. It is null once the node has been told of a late branch. */
   private @Nullable Set<Thread> parkedThreads = new HashSet<>();
@@ -89,7 +92,7 @@ final class Journal {
     // A platform thread may belong to a pool, and then outlives the task for which a step has started it.
     Thread thread = Thread.currentThread();
     if (inside != null && (!running.contains(inside) || inside.thread != thread && !thread.isVirtual())) inside = null;
-    if (isParked()) noteRefusal();
+    if (isParked()) noteLate(Duration.ZERO);
     if (inside == null && (isSettling ? !isParked() : isClosed)) {
       throw new IllegalStateException("the call " + name + " comes after the end of the " + attempt);
     }
@@ -103,11 +106,24 @@ final class Journal {
   }
 
   /** A thread that has not caught the parking is a branch that was still busy, and needs another run. */
-  private void noteRefusal() {
+  private void noteLate(Duration margin) {
     if (parkedThreads == null || parkedThreads.contains(Thread.currentThread())) return;
     parkedThreads = null;
     host.late(LateBranch.newBuilder().setToken(attempt.token()).setCell(parkedAt.iterator().next())
-        .setAfter(Values.wire(Duration.ofNanos(System.nanoTime() - parkedNanos))).build());
+        .setAfter(Values.wire(margin.plusNanos(System.nanoTime() - parkedNanos))).build());
+  }
+
+  /**
+   * Takes the end of a step's function, or for null that of the handler. If only the losers of races have parked, it
+   * needs another run, or the job would wait for what nobody needs.
+   */
+  private void noteOutlasting(@Nullable Throwable error, @Nullable CellCall step) {
+    if (!isParked() || StepErrors.search(error, ParkedException.class::isInstance)) return;
+    synchronized (this) {
+      List<CellCall> waits = parkedCalls.stream().filter(call -> step == null || call.isWithin(step)).toList();
+      if (waits.isEmpty() || runsAgain || waits.stream().anyMatch(call -> order.previousOf(call).isEmpty())) return;
+      noteLate(OUTLASTING_MARGIN);
+    }
   }
 
   /** @param loader that of the handler's classes */
@@ -138,6 +154,7 @@ final class Journal {
     enclosing.set(step);
     try {
       Object result = function.run();
+      noteOutlasting(null, step);
       if (step.stoppedBy != null) throw step.stoppedBy;
       return result;
     } finally {
@@ -149,6 +166,7 @@ final class Journal {
   /** Waits for the turn of a step that has no result, and keeps its error for the handler's next call. */
   private void fail(CellCall step, Throwable error, @Nullable ClassLoader loader) {
     if (attempt.isCancelled()) return;
+    noteOutlasting(error, step);
     boolean isKept = step.stoppedBy == null && !StepErrors.search(error, ParkedException.class::isInstance);
     List<String> from = errors.foundIn(error, each -> each.call.inside == step).stream()
         .flatMap(each -> Stream.concat(Stream.of(each.call.name), each.recorded.from().stream())).toList();
@@ -281,6 +299,7 @@ final class Journal {
     if (answer.hasPark()) {
       if (!isParked()) parkedNanos = System.nanoTime();
       parkedAt.add(call.name);
+      parkedCalls.add(call);
       if (parkedThreads != null) parkedThreads.add(call.thread);
     } else if (request.hasResult()) {
       noteEnd(call);
@@ -325,6 +344,7 @@ final class Journal {
   @Nullable Throwable settle(@Nullable Throwable error) {
     awaitCalls(error != null);
     List<StepErrors.Entry> found = errors.foundIn(error, StepErrors.Entry::isOutermost);
+    if (found.isEmpty()) noteOutlasting(error, null);
     boolean hasParking = !found.isEmpty() && StepErrors.search(error, ParkedException.class::isInstance);
     synchronized (this) {
       thrown.addAll(found);

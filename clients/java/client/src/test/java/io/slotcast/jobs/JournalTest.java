@@ -329,6 +329,22 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   }
 
   @Test
+  void aHandlerThatOutlastsALosingWaitGetsAnotherRun() throws InterruptedException {
+    var waits = new CompletableFuture<>();
+    start(job -> {
+      var loser = CompletableFuture.runAsync(() -> job.waitFor("loser"), THREADS);
+      waits.join();
+      job.step("winner", () -> {});
+      return loser.handle((none, parked) -> "done").join();
+    });
+    CellRequest wait = requests.take();
+    waits.complete(null);
+    serve(2);
+    answer(wait, CellAnswer.newBuilder().setPark(true));
+    assertTrue(late.take().getAfter().getSeconds() >= 1);
+  }
+
+  @Test
   void onlyATimeoutMakesAWaitEmpty() throws InterruptedException {
     start(job -> List.of(job.waitFor("a", Boolean.class, HOUR).isPresent(), job.waitFor("b", Boolean.class, HOUR).get(),
         job.waitFor("c", HOUR), job.waitFor("d", HOUR),
