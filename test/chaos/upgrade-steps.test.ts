@@ -124,6 +124,9 @@ test('steps and waits outlast an upgrade from 0.6', {
     try {
       await parkOrders(shop, old, 'released')
       await parkOrders(shop, present, 'new-library')
+      const keys = present.queue('keys')
+      keys.work(job => job.idempotencyKey, { maxDeliveries: 1, onFailure() {} })
+      await assert.rejects(keys.run(1, { waitMs }), /sends no idempotency key/)
       assert.equal((await cluster.node(1).terminate()).code, 0)
       cluster.node(1).start()
       await awaitReplayed(cluster, 1)

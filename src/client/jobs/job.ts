@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { limits } from '../../base/limits.ts'
 import { checkText } from '../arguments.ts'
-import { UsageError, VERDICT } from '../errors.ts'
+import { ReplyError, UsageError, VERDICT } from '../errors.ts'
 import type { Attempt } from './attempt.ts'
 import type { CellCall, CellKind } from './cell-call.ts'
 import {
@@ -68,9 +68,14 @@ export class Job<Data> {
   /**
    * A text that no other job has, and that is the same in every attempt of this one. Pass it to a service that must act
    * only once, or use it as the id of a job that this one adds.
+   *
+   * @throws {@link ReplyError} with the reason `NOT_UPGRADED` if the node is of release 0.6 or older.
    */
   get idempotencyKey(): string {
-    return this.#attempt.leased.idempotencyKey
+    const { idempotencyKey } = this.#attempt.leased
+    if (idempotencyKey !== '') return idempotencyKey
+    // With an empty key, a service would take all jobs for one.
+    throw new ReplyError('ERR the node sends no idempotency key; upgrade it', false, 'NOT_UPGRADED')
   }
 
   /** The group of the worker that runs the job. It is `workers` unless the worker has the option `group`. */

@@ -119,18 +119,18 @@ function onFailure(error, { queue, entryId, data }) {
   if (data?.plan) tell('failureHook', { queue, entryId, text: error.message })
 }
 
+/** An older node sends no key. */
+function keyOf(job) {
+  try {
+    return job.idempotencyKey
+  } catch {
+    return ''
+  }
+}
+
 async function handle(job) {
-  const {
-    queue,
-    id,
-    tenant,
-    entryId,
-    delivery,
-    data,
-    context: traceparent,
-    idempotencyKey,
-    signal,
-  } = job
+  const { queue, id, tenant, entryId, delivery, data, context: traceparent, signal } = job
+  const idempotencyKey = keyOf(job)
   tell('started', { queue, id, tenant, entryId, delivery, data, traceparent, idempotencyKey })
   if (data?.progress) await job.progress(data.progress)
   if (data?.blockMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, data.blockMs)
