@@ -44,6 +44,8 @@ export function settle(
   growth.take((management?.attempts.bytes ?? 0) - storiesBytes)
   removeIfSettled(step, id, entries)
   if (wakes) step.state.wake(step.key)
+  // No alarm was set for the retries of a tenant that was at its limit until now.
+  if (group.turns !== null) step.state.alarms.advance(step.key, group.turns.opensAfter(step.at.now))
 }
 
 /** @returns false: the entry is not pending or is fenced off, and nothing changes */
