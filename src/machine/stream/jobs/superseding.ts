@@ -37,15 +37,16 @@ export function isSuperseded(
   if (jobIdOf(letter.own) === '') return false
   const id = scopedIdOf(letter.own)
   const isExclusive = isUniqueOrReplaces(letter.own)
+  const string = decodeRecord(queue, state.inspect(recordKeyOf(queue, id) ?? ''))
   // A job with either option never has a string for its record.
-  if (isExclusive && decodeRecord(queue, state.inspect(recordKeyOf(queue, id) ?? '')) !== null)
-    return true
+  if (isExclusive && string !== null) return true
   const record = JobTable.of(state, queue)?.find(id, false, true) ?? null
   // The record of a job that is dead for `workers` stays until a newer job takes its place.
   if (record === null) return isExclusive && group === WORKERS
   const diedAs = (letter.notes && idOf(letter.notes, '@id')) ?? letter.id
   const trail = inspectStreamAt(state, queue, 'queue')?.trail ?? null
-  if (names(record, group, letter.id, diedAs, trail)) return false
+  // An add to the table deletes the string, so a string is the newer record.
+  if (names(string ?? record, group, letter.id, diedAs, trail)) return false
   const isOther = group === WORKERS || isNewer(record, letter.own, diedAs, trail)
   const takenAt = record.namesakes?.takenAt ?? 0
   const wasTaken = takenAt > (backlogIdOf(letter.own) ?? diedAs).ms
@@ -54,7 +55,7 @@ export function isSuperseded(
 
 /** A job that a replay has killed keeps the record of the entry with which it was done. */
 function names(
-  { location, entryId }: TableRecord,
+  { location, entryId }: Pick<TableRecord, 'location' | 'entryId'>,
   group: string,
   letterId: StreamId,
   diedAs: StreamId,

@@ -368,3 +368,14 @@ test('a removal by id ends the replay of the newest job, and an earlier job that
   assert.deepEqual([q.run('XJOB REMOVE q ID a'), q.run('XJOB REMOVE q ID a')], [1, 0])
   assert.deepEqual([...dataOf(q, 'waiting'), ...dataOf(q, 'delayed')], [])
 })
+
+test('a dead job whose id is a string is retried although the table has an older edit', () => {
+  const q = queueAt()
+  q.add('a', edit('old'))
+  q.finish()
+  // The record has expired, but no sweep has come yet.
+  q.now += 5_000
+  q.add('a', { data: 'new', word: '' })
+  kill(q)
+  assert.deepEqual(redrive(q), [1, 0])
+})
