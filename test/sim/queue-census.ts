@@ -31,7 +31,7 @@ export type Row = Readonly<Record<'data' | 'id' | 'tenant' | 'order', string>> &
 
 export type Census = {
   readonly rows: readonly Row[]
-  /** Pending entries that were deleted, such as removed jobs whose handlers still run. */
+  /** Deleted entries that the group still refers to, such as removed jobs whose handlers still run. */
   readonly ghosts: number
 }
 
@@ -52,7 +52,7 @@ export function censusOf(state: Keyspace, key: string, now: number): Census | nu
     if (stream.storedBytes > 0 || stream.length > ENTRIES_MAX) return null
     const place = location.startsWith('tenant:') ? 'backlog' : (location as Row['place'])
     const group = place === 'queue' ? stream.groups.get(WORKERS) : undefined
-    ghosts += group?.pending.size ?? 0
+    ghosts += group?.referenceCount ?? 0
     for (const entry of entriesOf(stream)) {
       const field = (name: string): string => {
         const at = findValue(entry, name)
@@ -63,7 +63,7 @@ export function censusOf(state: Keyspace, key: string, now: number): Census | nu
       const [standing, dueAt = 0] = isPending
         ? pendingStateOf(stream, group, entry, now)
         : stateOf(stream, group, entry, place)
-      ghosts -= Number(isPending)
+      ghosts -= Number(group?.refersTo(entry.id) === true)
       rows.push({
         key,
         place,

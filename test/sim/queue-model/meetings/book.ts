@@ -56,7 +56,13 @@ export class Book {
   }
 
   get rows(): Row[] {
-    return [...this.#censuses.values()].flatMap(({ rows }) => rows)
+    return [...this.#censuses.values()].flatMap(({ rows }) => rows.map(row => this.#asOfNow(row)))
+  }
+
+  /** Time alone ends a backoff or a wait, without an entry. */
+  #asOfNow(row: Row): Row {
+    const isOver = row.place === 'queue' && row.dueAt > 0 && row.dueAt <= this.now
+    return isOver ? { ...row, state: 'waiting' } : row
   }
 
   /** The jobs that are unfinished or dead. */
@@ -147,6 +153,8 @@ export class Book {
     const isOpen = (row: Row): boolean => row.state !== 'kept' && row.state !== 'schedule'
     const [was, is] = [before.filter(isOpen), after.filter(isOpen)]
     const [from, to] = [was[0], is[0]]
+    job.hasLostEntry ||=
+      was.length > 1 && was.some(row => this.licence.removes?.(this.#asOfNow(row)))
     if (is.length > 1 && !job.mayRepeat)
       this.fail('nothing-vanishes', `${job} is in two places: ${is.map(row => row.entry)}`)
     if (from === undefined) {
@@ -184,10 +192,8 @@ export class Book {
 
   #isRemoved(job: Job, row: Row): boolean {
     const { removes, feature } = this.licence
-    // Time alone ends a wait, without an entry.
-    const isOver = row.place === 'queue' && row.dueAt > 0 && row.dueAt <= this.now
-    if (!removes?.(isOver ? { ...row, state: 'waiting' } : row))
-      return job.ancestors.some(each => each.isRemoved)
+    if (!removes?.(this.#asOfNow(row)))
+      return job.ancestors.some(each => each.isRemoved || each.hasLostEntry)
     if (feature) job.features.add(feature)
     return true
   }

@@ -125,9 +125,7 @@ export class Desk {
       if (row.place === 'backlog' && !book.isUpgraded && rows.some(fillsWindow)) return true
       return book.settings.obstacle(row.tenant, tenants, book.now - MARGIN_MS) !== null
     }
-    const isDue = (row: Row): boolean =>
-      row.state === 'waiting' || (row.place === 'queue' && row.dueAt > 0 && row.dueAt < book.now)
-    return rows.find((row, i) => isDue(row) && !isBlocked(row, i))
+    return rows.find((row, i) => row.state === 'waiting' && !isBlocked(row, i))
   }
 }
 

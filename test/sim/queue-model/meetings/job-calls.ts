@@ -52,10 +52,12 @@ export function add(desk: Desk, job = desk.dice.job(drawOptions(desk))): void {
   const isDelayed = holder !== undefined && book.rowsOf(holder).some(row => row.place === 'later')
   const removes = (row: Row): boolean =>
     replace === true && row.place === 'later' && book.jobOf(row).name === job.name
+  // The retry of a dead job may have taken an id that a removal had freed.
+  const isBack = book.namesakes.get(job.name)?.some(each => each.hasLostId && each.mayDie)
   const [{ duplicate, replaced }] = desk.call('add', send(desk, [job]), { removes })
   const wrong = (rule: string, text: string): never => book.fail(rule, `the add of ${job} ${text}`)
   if (duplicate === job.isStored) wrong('nothing-vanishes', 'has not done what it says')
-  if (duplicate && (replace || (holder === undefined && isExact)))
+  if (duplicate && (replace || (holder === undefined && !isBack)))
     wrong('id-names-jobs', 'is a duplicate')
   if (replace && isExact && replaced !== isDelayed)
     wrong('replace-holds', `says replaced: ${replaced}`)
@@ -78,6 +80,7 @@ export function add(desk: Desk, job = desk.dice.job(drawOptions(desk))): void {
     book.count('jobs replaced')
     if (book.isUpgraded) job.signal = holder.signal
     for (const value of holder.signals) job.signals.add(value)
+    getById(desk, job.name)
   }
 }
 
@@ -156,6 +159,8 @@ export function getById(desk: Desk, name: string): void {
   if (open !== undefined) {
     if (`${found?.data}` !== holder.data || isDead(open) !== (found.state === 'dead'))
       wrong('id-names-jobs', `says ${found?.state} with the data ${found?.data}`)
+    if (holder.signal !== null && !found.cells.some(({ value }) => `${value}` === holder.signal))
+      wrong('signal-arrives', `does not show the signal ${holder.signal}`)
   } else if (holder.done !== null && isRemembered(book, holder, holder.done.at)) {
     if (found?.state !== 'done') wrong('id-names-jobs', `says ${found?.state}, and not done`)
     if (`${found.result}` !== (holder.options.keepResult ? holder.done.result : ''))
@@ -177,7 +182,10 @@ function getByEntry(desk: Desk): void {
 
 export function signal(
   desk: Desk,
-  target = drawTarget(desk, row => desk.book.jobOf(row).plan.includes('signal')),
+  target = drawTarget(
+    desk,
+    row => row.place === 'later' || desk.book.jobOf(row).plan.includes('signal'),
+  ),
 ): void {
   if (target === null) return
   const { book } = desk
@@ -270,9 +278,9 @@ export function remove(desk: Desk, target = drawTarget(desk, () => true)): void 
   const holder = book.named(job.name).at(-1)
   const removes = (row: Row): boolean => jobs.includes(book.jobOf(row))
   desk.call('remove', selector, { feature: 'remove', removes })
-  // The queue relies on the jobs with `replace` to share their order, and did not note others before the upgrade.
+  // Before the upgrade, the queue did not note earlier jobs with another order.
   const isKnown = (each: Job): boolean =>
-    jobs.every(other => other.lane === each.lane) || !(each.options.replace || each.isOld)
+    jobs.every(other => other.lane === each.lane) || !each.isOld
   const must = isById ? [holder, ...jobs.filter(each => book.isUpgraded && isKnown(each))] : [job]
   const left = must.find(each => book.isUnfinished(each) && !each.mayRepeat)
   if (left !== undefined) book.fail('id-names-jobs', `${left} is left after the removal of ${job}`)
@@ -297,6 +305,11 @@ export function removeAll(desk: Desk): void {
     row => removes(row) && must.some(each => each.entry === row.entry && each.key === row.key),
   )
   if (left !== undefined) book.fail('calls-succeed', `removeAll has left job ${left.data}`)
+}
+
+export function removeDead(desk: Desk): void {
+  const request = { action: 'REMOVE', state: 'dead', filter: {} }
+  inPages(desk, 'changeMatching', request, { feature: 'removeAll', removes: isDead })
 }
 
 /** Lets a group replay all that the queue has kept. */

@@ -66,6 +66,8 @@ export class Job {
   /** The further group existed when it was stored. */
   isForGroup = false
   isRemoved = false
+  /** A call has removed one of its several entries, and with it perhaps its children. */
+  hasLostEntry = false
   /** A failure or a time limit may have been its last attempt. */
   mayDie = false
   /** It may have several entries and run beside its namesakes: after a seek, or a restore that could not tell. */

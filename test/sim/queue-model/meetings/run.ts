@@ -113,6 +113,11 @@ async function play(desk: Desk, level: number): Promise<void> {
   }
   drain(desk)
   expectAllInGroup(desk)
+  // Only a queue without jobs can get partitions, and it is seldom empty before the drain.
+  if (book.settings.mayHavePartitions && book.settings.partitions === 0) {
+    desk.alone(() => jobs.removeDead(desk))
+    queue.givePartitions(desk)
+  }
   book.countPairs()
 }
 
