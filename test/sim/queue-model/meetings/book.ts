@@ -195,6 +195,7 @@ export class Book {
     if (!removes?.(this.#asOfNow(row)))
       return job.ancestors.some(each => each.isRemoved || each.hasLostEntry)
     if (feature) job.features.add(feature)
+    job.hasLostEntry = true
     return true
   }
 

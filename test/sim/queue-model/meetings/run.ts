@@ -174,7 +174,7 @@ function drain(desk: Desk): void {
 
 function expectAllInGroup({ book }: Desk): void {
   for (const job of book.jobs.values()) {
-    const isOwed = job.isForGroup && job.done !== null && !job.isRemoved
+    const isOwed = job.isForGroup && job.done !== null && !job.isRemoved && !job.hasLostEntry
     if (isOwed && !job.passages.get(FURTHER_GROUP)?.some(({ isDone }) => isDone))
       book.fail('nothing-vanishes', `the group ${FURTHER_GROUP} has not got ${job}`)
   }
