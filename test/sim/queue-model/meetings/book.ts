@@ -185,7 +185,9 @@ export class Book {
   }
 
   #left(job: Job, was: readonly Row[]): void {
-    if (was.some(row => this.#isRemoved(job, row))) job.isRemoved = true
+    // A restored edit is dropped when it becomes due, if a later `replace` has missed it.
+    const isReplaced = job.options.replace && job.hasLostEntry && was[0]?.place === 'later'
+    if (isReplaced || was.some(row => this.#isRemoved(job, row))) job.isRemoved = true
     else if (job.done === null || was.every(isDead))
       this.fail('nothing-vanishes', `${job} was ${was[0]?.state}, and no call has asked to end it`)
   }

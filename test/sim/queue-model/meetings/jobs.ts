@@ -66,7 +66,7 @@ export class Job {
   /** The further group existed when it was stored. */
   isForGroup = false
   isRemoved = false
-  /** A call has removed an entry of it, and perhaps its children. A replay may have left it another entry. */
+  /** A call or a restore may have removed an entry of it, and its children. It may have another entry. */
   hasLostEntry = false
   /** A failure or a time limit may have been its last attempt. */
   mayDie = false

@@ -54,6 +54,7 @@ function judgeContest(book: Book, earlier: readonly Job[], fresh: readonly Job[]
     book.fail('id-names-jobs', `after the restore, ${lost} and ${added} have one id`)
   for (const job of earlier) {
     job.hasLostId = true
+    job.hasLostEntry = true
     job.isRemoved ||= book.rowsOf(job).every(row => row.state === 'kept')
   }
   // Where both are left, nothing says which job the id stands for.
