@@ -15,6 +15,14 @@ const raceOf = job => Promise.race([job.waitFor('never'), job.step('winner', () 
 
 /** Each gets a queue, `ran` to note an effect and learn how often it has happened, and the list of the effects. */
 const CASES = {
+  async 'Promise.any waits for a signal after its step has failed'({ queue, ran, run, effects }) {
+    const auto = () => assert.fail(String(ran('auto')))
+    const result = run(job => Promise.any([job.step('auto', auto), job.waitFor('manual')]))
+    await until(async () => (await queue.get('a'))?.waitsFor === 'manual', 'the wait')
+    await queue.signal('a', 'manual', 'Ann')
+    assert.deepEqual([await result, effects], ['Ann', ['auto']])
+  },
+
   async 'a branch that is busy outside of steps still goes on'({ queue, ran, run }) {
     const ask = async job => {
       await delay(150)

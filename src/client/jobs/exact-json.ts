@@ -36,7 +36,7 @@ function lossOf(value: unknown): string | null {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return null
   // Unlike `instanceof`, this knows the objects of other realms.
   const tag = Object.prototype.toString.call(value)
-  if (types.isTypedArray(value)) return null
+  if (types.isTypedArray(value)) return 'a typed array, of which JSON would make an object'
   if (tag === '[object Object]' && hidesState(value))
     return `an instance of ${value.constructor?.name || 'a class'}, whose private state JSON would lose. Give it a method toJSON`
   if (tag === '[object Object]') return null
@@ -74,6 +74,20 @@ function privacyOf(prototype: object): Privacy {
   }
   privacies.set(prototype, privacy)
   return privacy
+}
+
+/** Writes a BigInt only if it would be read as one. The replacer is slow, so it runs only after a refusal. */
+export function stringifyExactly(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value)
+  } catch {
+    return JSON.stringify(value, (_, each: unknown) => {
+      if (typeof each !== 'bigint') return each
+      if (String(Number(each)) === String(each))
+        throw new Error(`the BigInt ${each} would arrive as a number, so pass a number or a string`)
+      return (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(String(each))
+    })
+  }
 }
 
 /** Other languages write integers that a number cannot hold. Each of those becomes a BigInt. */

@@ -8,10 +8,12 @@ import { CellCall, type CellKind, ObservedPromise, type Scope } from './cell-cal
 import { beginsStep, CellRequests } from './cell-requests.ts'
 import { restoreError } from './recorded-error.ts'
 import { type CallError, StepErrors } from './step-errors.ts'
-import { isThrown, walkCauses } from './thrown.ts'
+import { isThrown, propertyOf, walkCauses } from './thrown.ts'
 
 /** Code that has outlasted a wait gets more time than a late call, since it may be slower in the next run. */
 const OUTLASTING_MS = 1_000
+
+const ANY_MESSAGE = 'All promises were rejected'
 
 /** The steps whose functions are running here, outermost first. */
 const enclosing = new AsyncLocalStorage<{ journal: Journal; steps: readonly CellCall[] }>()
@@ -249,7 +251,7 @@ export class Journal {
     const isFirst = !this.#hasEnded
     this.#hasEnded = true
     if (isFirst && thrown !== null) this.#noteThrown(thrown.error, null)
-    const fails = thrown !== null && (!this.isParked || this.errors.behind(thrown.error).length > 0)
+    const fails = thrown !== null && (!this.isParked || this.#isFailure(thrown.error))
     if (isFirst && !fails && !this.#running.values().some(([{ kind }]) => kind === 'step'))
       this.#noteOutlasting(thrown, null)
     const losers = new Set(
@@ -266,6 +268,12 @@ export class Journal {
     const failure = this.#fatal ?? (fails ? thrown : unseen)
     if (failure !== null) this.#thrown.push(failure.error)
     return failure
+  }
+
+  /** Whether an error ends the attempt although a wait has parked. `Promise.any` would have gone on waiting. */
+  #isFailure(error: unknown): boolean {
+    const isOfAny = propertyOf(error, 'message') === ANY_MESSAGE && comesFromParked(error)
+    return !isOfAny && this.errors.behind(error).length > 0
   }
 
   /** Ends the open requests, and all later ones. */
@@ -322,12 +330,10 @@ export class Journal {
   }
 
   #recordedError(call: CellCall, bytes: Buffer): unknown {
-    try {
-      const error = restoreError(call.name, bytes)
-      this.errors.noteRecorded(call, error)
-      return error
-    } catch (error) {
-      return this.#closeFor(error as Error)
-    }
+    const error = restoreError(call.name, bytes, reason => {
+      throw this.#closeFor(reason)
+    })
+    this.errors.noteRecorded(call, error)
+    return error
   }
 }

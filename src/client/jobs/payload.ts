@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { inspect } from 'node:util'
 import { UnrecoverableError, UsageError } from '../errors.ts'
-import { parseExactly, refuseLosses } from './exact-json.ts'
+import { parseExactly, refuseLosses, stringifyExactly } from './exact-json.ts'
 
 const ISSUES_SHOWN = 3
 /** It is global, since `tracing` may come from another copy of the library. */
@@ -50,7 +50,7 @@ export class JsonText {
  * @throws UsageError; whatever the schema throws
  */
 export function validate(json: string, schema: Schema<unknown>): Promise<unknown> | null {
-  const value = judged(JSON.parse(json), schema, UsageError)
+  const value = judged(parseExactly(json), schema, UsageError)
   return value instanceof Promise ? value : null
 }
 
@@ -58,7 +58,7 @@ export function validate(json: string, schema: Schema<unknown>): Promise<unknown
 export function jsonOf(what: string, value: unknown): string {
   let json: string | undefined
   try {
-    json = JSON.stringify(value)
+    json = stringifyExactly(value)
     refuseLosses('', value)
   } catch (error) {
     throw new UsageError(`${what} cannot be written as JSON: ${reasonOf(error)}`)

@@ -1,32 +1,37 @@
 // Turns the error of a step into JSON, and makes it again in a later run (docs/internals/decisions/0064-caught-errors.md).
 //
-// No process can look a class up by its name. So an error that was made again knows the names of its classes, and
-// `instanceof` compares those.
+// A field that cannot be recorded must not read as missing, or the handler would take another branch. It ends the job.
 
 import { types } from 'node:util'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { UnrecoverableError, VERDICT } from '../errors.ts'
+import {
+  inheritedBy,
+  newErrorOf,
+  prototypesFrom,
+  type RecordedClass,
+  recordClassOf,
+} from './error-classes.ts'
 import { failureOf, propertyOf } from './thrown.ts'
 
 const LANGUAGE = 'typescript'
-const BYTES_MAX = 64 * 1024
-/** An error that is too large is recorded again with shorter texts and lists, and then with less of its depth. */
+/** The broker takes 64 KiB. The rest is for what the classes note later. */
+const BYTES_MAX = 62 * 1024
+/** An error that is too large is recorded again without its longer texts and lists, and then with less of its depth. */
 const SIZES = [
-  { depth: 8, textLength: 32_000, items: 1_000 },
+  { depth: 8, textLength: BYTES_MAX, items: 1_000 },
   { depth: 8, textLength: 4_000, items: 20 },
   { depth: 3, textLength: 1_000, items: 10 },
   { depth: 1, textLength: 200, items: 0 },
 ] as const
 const VALUES_MAX = 4_000
-const CLASSES_MAX = 1_000
-const CHAIN_MAX = 32
+/** Whatever prints an error reads these, so they are cut or left out instead. */
+const PRINTED = new Set(['name', 'message', 'stack', 'cause', 'errors', 'toJSON', 'then'])
 
 type Size = (typeof SIZES)[number]
 type Fields = { readonly [name: string]: Recorded }
 type RecordedError = {
-  /** The names of its classes, from its own one up. */
-  readonly classes: readonly string[]
-  /** `instanceof` cannot ask this module about its class, which does not inherit from `Error` as a class does. */
-  readonly isUnhooked: boolean
+  readonly class: RecordedClass
   readonly fields: Fields
   readonly hidden: Fields
   readonly verdict?: unknown
@@ -39,40 +44,37 @@ type Recorded =
   | readonly Recorded[]
   | { readonly object: Fields }
   | { readonly error: RecordedError }
-  | { readonly date: number }
-  | { readonly bigint: string }
-  | { readonly missing: true }
+  | { readonly type: keyof typeof TYPES; readonly value: Recorded }
+  | typeof LOST
+type Lose = (what: string) => never
 
-const MISSING: Recorded = { missing: true }
-/** The prototypes of the errors that this process has recorded, by the names of their classes. */
-const prototypes = new Map<string, object>()
-const restoredClasses = new WeakMap<object, string>()
+const LOST = { lost: true } as const
+/** How to make each value that JSON lacks. */
+const TYPES = {
+  undefined: (): undefined => undefined,
+  number: Number,
+  bigint: BigInt,
+  Date: (ms: number): Date => new Date(ms),
+  Buffer: (text: string): Buffer => Buffer.from(text, 'base64'),
+  Set: (items: unknown[]): Set<unknown> => new Set(items),
+  Map: (pairs: [unknown, unknown][]): Map<unknown, unknown> => new Map(pairs),
+  Headers: (pairs: [string, string][]): Headers => new Headers(pairs),
+} as const
 
-function chainOf(prototype: object | null): object[] {
-  const chain: object[] = []
-  for (let each = prototype; each && chain.length < CHAIN_MAX; each = Object.getPrototypeOf(each))
-    if (Object.getPrototypeOf(each) !== null) chain.push(each)
-  return chain
-}
+/** The fields that restored objects lack. */
+const lostFields = new WeakMap<object, Set<string>>()
 
-function classNamesOf(prototype: object | null): string[] {
-  return chainOf(prototype).map(each => String(propertyOf(propertyOf(each, 'constructor'), 'name')))
-}
-
-function builtInOf(name: string | undefined): object | undefined {
-  const type: unknown =
-    /^(\w*Error|DOMException)$/.test(name ?? '') && propertyOf(globalThis, name as string)
-  return typeof type === 'function' ? type.prototype : undefined
-}
-
-/** Getters count too, since they are how an error shows its private fields. */
-function propertyNamesOf(value: object): Set<string> {
-  const getters = chainOf(Object.getPrototypeOf(value)).flatMap(each =>
-    Object.getOwnPropertyNames(each).filter(
-      name => Object.getOwnPropertyDescriptor(each, name)?.get,
-    ),
-  )
-  return new Set([...Object.getOwnPropertyNames(value), ...getters])
+function typedOf(value: unknown): readonly [keyof typeof TYPES, unknown] | null {
+  if (value === undefined) return ['undefined', null]
+  if (typeof value === 'bigint') return ['bigint', String(value)]
+  if (typeof value === 'number') return Number.isFinite(value) ? null : ['number', String(value)]
+  if (types.isDate(value)) return ['Date', value.getTime()]
+  if (Buffer.isBuffer(value)) return ['Buffer', value.toString('base64', 0, BYTES_MAX)]
+  if (types.isSet(value)) return ['Set', value.values().take(VALUES_MAX).toArray()]
+  if (types.isMap(value)) return ['Map', value.entries().take(VALUES_MAX).toArray()]
+  return propertyOf(value, Symbol.toStringTag) === 'Headers'
+    ? ['Headers', [...(value as Headers)]]
+    : null
 }
 
 class Recorder {
@@ -91,12 +93,16 @@ class Recorder {
   /** @param isThrown it has to keep its class, whatever that is */
   record(value: unknown, depth: number, isThrown = false): Recorded {
     this.#left -= 1
-    if (typeof value === 'string') return value.slice(0, this.#size.textLength)
+    if (this.isFull || this.#around.has(value)) return LOST
+    const [type, plain] = typedOf(value) ?? []
+    if (type !== undefined) {
+      const recorded = this.record(plain, type === 'Headers' ? 0 : depth)
+      return recorded === LOST ? LOST : { type, value: recorded }
+    }
+    if (typeof value === 'string') return value.length > this.#size.textLength ? LOST : value
     if (value === null || typeof value === 'boolean' || typeof value === 'number') return value
-    if (typeof value === 'bigint') return { bigint: String(value) }
-    if (typeof value !== 'object' || depth > this.#size.depth || this.isFull) return MISSING
-    if (this.#around.has(value) || ArrayBuffer.isView(value)) return MISSING
-    if (types.isDate(value)) return { date: value.getTime() }
+    if (typeof value !== 'object' || depth > this.#size.depth || ArrayBuffer.isView(value))
+      return LOST
     this.#around.add(value)
     const recorded = this.#recordObject(value, depth + 1, isThrown)
     this.#around.delete(value)
@@ -104,122 +110,116 @@ class Recorder {
   }
 
   #recordObject(value: object, depth: number, isThrown: boolean): Recorded {
-    if (Array.isArray(value))
-      return value.slice(0, this.#size.items).map(each => this.record(each, depth))
-    const isPlain = chainOf(Object.getPrototypeOf(value)).length === 0
+    if (Array.isArray(value)) {
+      if (value.length > this.#size.items) return LOST
+      const items = Array.from(value, each => this.record(each, depth))
+      return items.includes(LOST) ? LOST : items
+    }
+    const isPlain = prototypesFrom(Object.getPrototypeOf(value)).length === 0
     if (value instanceof Error || types.isNativeError(value) || (isThrown && !isPlain))
       return { error: this.#recordError(value, depth) }
+    if (isPlain) return { object: this.#fieldsOf(value, Object.keys(value), depth) }
     // An instance, such as a response, gives only its simple values. The others may lead to a socket.
-    const names = isPlain ? Object.keys(value) : [...propertyNamesOf(value)]
-    return { object: this.#fieldsOf(value, names, isPlain ? depth : Number.POSITIVE_INFINITY) }
+    const names = [
+      ...Object.keys(value),
+      ...inheritedBy(value, 'get'),
+      ...inheritedBy(value, 'value'),
+    ]
+    return { object: this.#fieldsOf(value, names, Number.POSITIVE_INFINITY) }
   }
 
+  /** Getters count too, since they are how an error shows its private fields. */
   #recordError(error: object, depth: number): RecordedError {
-    const prototype = Object.getPrototypeOf(error)
-    const classes = restoredClasses.get(error)?.split(' ') ?? classNamesOf(prototype)
-    if (prototypes.size < CLASSES_MAX && !restoredClasses.has(error))
-      prototypes.set(classes.join(' '), prototype)
-    const isHooked =
-      restoredClasses.has(error) ||
-      builtInOf(classes[0]) !== undefined ||
-      Object.prototype.isPrototypeOf.call(Error, error.constructor)
     const shown = Object.keys(error)
-    const others = propertyNamesOf(error).add('name').add('message').difference(new Set(shown))
-    const hidden = this.#fieldsOf(error, [...others], depth)
-    const verdict = propertyOf(error, VERDICT)
-    return {
-      classes,
-      isUnhooked: !isHooked,
-      hidden,
-      fields: this.#fieldsOf(error, shown, depth),
-      verdict,
-    }
+    const all = [
+      ...Object.getOwnPropertyNames(error),
+      ...inheritedBy(error, 'get'),
+      'name',
+      'message',
+    ]
+    const others = [...new Set(all).difference(new Set(shown))]
+    const [hidden, fields] = [
+      this.#fieldsOf(error, others, depth),
+      this.#fieldsOf(error, shown, depth),
+    ]
+    return { class: recordClassOf(error), hidden, fields, verdict: propertyOf(error, VERDICT) }
   }
 
   #fieldsOf(value: object, names: readonly string[], depth: number): Fields {
-    const all = names
-      .slice(0, VALUES_MAX)
-      .map(name => [name, this.record(propertyOf(value, name), depth)])
-    return Object.fromEntries(all.filter(([, recorded]) => recorded !== MISSING))
+    const all = names.slice(0, VALUES_MAX).flatMap(name => {
+      // The getter for a field that an earlier run has lost would end the job.
+      const isLost = lostFields.get(value)?.has(name) === true
+      const field = isLost ? () => {} : propertyOf(value, name)
+      const recorded = this.record(field, depth)
+      if (recorded !== LOST || !PRINTED.has(name)) return [[name, recorded]]
+      return typeof field === 'string' ? [[name, field.slice(0, this.#size.textLength)]] : []
+    })
+    return Object.fromEntries(all)
   }
 }
 
-/** Describes anything that can be thrown, and never throws. */
-export function recordError(error: unknown): Buffer {
+/** Describes anything that can be thrown as it is now, and never throws. @returns a function that gives the bytes */
+export function recordError(error: unknown): () => Buffer {
   const { type, message } = failureOf(error)
   const head = { type: type.slice(0, 256), message: message.slice(0, 256), language: LANGUAGE }
   for (const size of SIZES)
     try {
       const recorder = new Recorder(size)
-      const bytes = Buffer.from(
-        JSON.stringify({ ...head, thrown: recorder.record(error, 0, true) }),
-      )
-      if (bytes.length <= BYTES_MAX && !recorder.isFull) return bytes
+      const thrown = recorder.record(error, 0, true)
+      const encode = (): Buffer => Buffer.from(JSON.stringify({ ...head, thrown }))
+      if (thrown !== LOST && !recorder.isFull && encode().length <= BYTES_MAX) return encode
     } catch {
       // A proxy may throw at any touch. Without `thrown`, a later run says that it cannot make the error again.
     }
-  return Buffer.from(JSON.stringify(head))
+  return () => Buffer.from(JSON.stringify(head))
 }
 
-/** Once an error matches a class by its names, it becomes an instance of it, and so has its methods. */
-function hasInstance(this: { readonly prototype: object }, value: unknown): boolean {
-  if (Function.prototype[Symbol.hasInstance].call(this, value)) return true
-  const classes = restoredClasses.get(value as object)
-  if (classes === undefined) return false
-  const wanted = classNamesOf(this.prototype).join(' ')
-  if (classes !== wanted && !classes.endsWith(` ${wanted}`)) return false
-  Object.setPrototypeOf(value, this.prototype)
-  return true
-}
-
-function prototypeFor({ classes, isUnhooked }: RecordedError, isThrown: boolean): object {
-  const known = prototypes.get(classes.join(' ')) ?? builtInOf(classes[0])
-  if (known === undefined && isUnhooked && isThrown)
-    throw new Error(`its class ${classes[0]} is not declared with \`class … extends Error\``)
-  if (builtInOf(classes[0]) === undefined && !Object.hasOwn(Error, Symbol.hasInstance))
-    Object.defineProperty(Error, Symbol.hasInstance, { value: hasInstance, configurable: true })
-  const base = classes.map(builtInOf).find(Boolean) ?? Error.prototype
-  const standIn = Object.defineProperty(() => {}, 'name', { value: classes[0] })
-  return known ?? Object.create(base, { constructor: { value: standIn } })
-}
-
-function restoreInto(target: object, fields: Fields, enumerable: boolean): object {
-  for (const [name, each] of Object.entries(fields))
-    Object.defineProperty(target, name, {
-      value: restore(each),
-      enumerable,
-      writable: true,
-      configurable: true,
-    })
+function restoreInto(target: object, fields: Fields, enumerable: boolean, lose: Lose): object {
+  for (const [name, each] of Object.entries(fields)) {
+    const isLost = propertyOf(each, 'lost') === true
+    if (isLost) getOrMake(lostFields, target, () => new Set()).add(name)
+    const descriptor = isLost
+      ? { get: () => lose(`its field ${name}, which was too large or no plain data`) }
+      : { value: restore(each, lose), enumerable, writable: true }
+    Object.defineProperty(target, name, { ...descriptor, configurable: true })
+  }
   return target
 }
 
-function restore(recorded: Recorded, isThrown = false): unknown {
+function restore(recorded: Recorded, lose: Lose, isThrown = false): unknown {
   if (typeof recorded !== 'object' || recorded === null) return recorded
-  if ('object' in recorded) return restoreInto({}, recorded.object, true)
-  if ('date' in recorded) return new Date(recorded.date)
-  if ('bigint' in recorded) return BigInt(recorded.bigint)
-  if ('missing' in recorded) return undefined
-  if (!('error' in recorded)) return recorded.map(each => restore(each))
-  const { classes, fields, hidden, verdict } = recorded.error
-  const error = Object.setPrototypeOf(new Error(), prototypeFor(recorded.error, isThrown))
-  restoredClasses.set(error, classes.join(' '))
+  if ('object' in recorded) return restoreInto({}, recorded.object, true, lose)
+  if ('type' in recorded) return TYPES[recorded.type](restore(recorded.value, lose) as never)
+  if (!('error' in recorded)) return (recorded as Recorded[]).map(each => restore(each, lose))
+  const { fields, hidden, verdict } = recorded.error
+  const error = newErrorOf(recorded.error.class, isThrown, lose)
   if (verdict !== undefined) Object.defineProperty(error, VERDICT, { value: verdict })
-  return restoreInto(restoreInto(error, hidden, false), fields, true)
+  return restoreInto(restoreInto(error, hidden, false, lose), fields, true, lose)
 }
 
-/** @returns what the step `name` has thrown @throws UnrecoverableError if that cannot be made again */
-export function restoreError(name: string, bytes: Buffer): unknown {
+/**
+ * @param giveUp gets the error that ends the job if this one, or a part that the handler uses, cannot be made again
+ * @returns what the step `name` has thrown
+ */
+export function restoreError(
+  name: string,
+  bytes: Buffer,
+  giveUp: (error: Error) => never,
+): unknown {
   let what = ''
+  const refuse = (reason: string): never =>
+    giveUp(
+      new UnrecoverableError(
+        `the step ${JSON.stringify(name)} has thrown an error in an earlier run${what}, ${reason}`,
+      ),
+    )
   try {
     const { type, message, language, thrown } = JSON.parse(bytes.toString())
     what = ` (${type}: ${message})`
     if (language !== LANGUAGE) throw new Error('a worker in another language has recorded it')
     if (thrown === undefined) throw new Error('it could not be recorded')
-    return restore(thrown, true)
+    return restore(thrown, part => refuse(`and this worker lacks ${part}`), true)
   } catch (error) {
-    throw new UnrecoverableError(
-      `the step ${JSON.stringify(name)} has thrown an error in an earlier run${what}, which this worker cannot make again: ${propertyOf(error, 'message')}`,
-    )
+    return refuse(`which this worker cannot make again: ${propertyOf(error, 'message')}`)
   }
 }

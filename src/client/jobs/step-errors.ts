@@ -14,7 +14,7 @@ export class StepErrors {
   /** The errors of step functions and of children, oldest first. */
   readonly #all: CallError[] = []
   /** Those that the broker has not been told, with what it will be told. */
-  readonly #pending = new Map<CallError, Buffer>()
+  readonly #pending = new Map<CallError, () => Buffer>()
   readonly #recorded = new Set<CallError>()
   /** The errors of calls, by what was thrown in their place without naming them as its cause. */
   readonly #replaced = new Map<unknown, unknown>()
@@ -27,7 +27,7 @@ export class StepErrors {
   noteNew(call: CellCall, error: unknown): void {
     const entry = { call, error }
     this.#all.push(entry)
-    this.#pending.set(entry, call.kind === 'step' ? recordError(error) : Buffer.alloc(0))
+    this.#pending.set(entry, call.kind === 'step' ? recordError(error) : () => Buffer.alloc(0))
     // An earlier run may have caught the error of these children.
     if (call.kind === 'children') this.#recorded.add(entry)
   }
@@ -53,11 +53,12 @@ export class StepErrors {
   takeCaught(): CaughtError[] {
     const caught: CaughtError[] = []
     let bytes = 0
-    for (const [entry, error] of this.#pending) {
+    for (const [entry, encode] of this.#pending) {
       const { name, previous, isObserved } = entry.call
       if (!isObserved || bytes > CAUGHT_BYTES_MAX) continue
       this.#pending.delete(entry)
       this.#recorded.add(entry)
+      const error = encode()
       caught.push({ name, error, previous })
       bytes += error.length
     }

@@ -90,3 +90,10 @@ test('a test job has an idempotency key of its own, or the given one', () => {
   assert.notEqual(testJob(1, { id: 'a' }).idempotencyKey, testJob(1, { id: 'a' }).idempotencyKey)
   assert.equal(testJob(1, { idempotencyKey: 'k' }).idempotencyKey, 'k')
 })
+
+test('a BigInt is written only if it comes back as one, and a typed array is refused', () => {
+  const data = { id: 2n ** 53n + 1n, more: [10n ** 30n] }
+  assert.deepEqual(storedValueOf(Buffer.from(jsonOf('data', data))), data)
+  assert.throws(() => jsonOf('data', [5n]), /the BigInt 5 would arrive as a number/)
+  assert.throws(() => jsonOf('data', { b: new Uint8Array([1]) }), /b is a typed array/)
+})

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import { inherits } from 'node:util'
+import { inherits, inspect } from 'node:util'
 import { UnrecoverableError } from '../../../src/client/errors.ts'
 import { RetryLater } from '../../../src/client/jobs/job.ts'
 import { recordError, restoreError } from '../../../src/client/jobs/recorded-error.ts'
@@ -18,17 +18,24 @@ const CLASSES = `
     get bank() { return this.#bank }
   }
   class OutOfStock extends Error {}
+  const [Bank, Stripe] = [0, 1].map(() => class Failure extends Error {})
   function Old() {}
   Object.setPrototypeOf(Old.prototype, Error.prototype)`
 
-const again = error => restoreError('step', recordError(error))
+const giveUp = error => {
+  throw error
+}
+const again = error => restoreError('step', recordError(error)(), giveUp)
 
 /** Restores in a new process what `thrown` gives here. @returns what `asked` says there of `error` */
-function elsewhere(thrown: string, asked: string) {
-  const bytes = recordError(new Function(`${CLASSES}; return ${thrown}`)())
+function elsewhere(thrown: string, asked: string, askedHere = '0') {
+  const [error, ask] = new Function(`${CLASSES}; return [${thrown}, error => ${askedHere}]`)()
+  const encode = recordError(error)
+  ask(error)
+  const bytes = encode()
   const program = `import { restoreError } from '${MODULE}'; ${CLASSES}
     let error
-    try { error = restoreError('card', Buffer.from(process.argv[1])) } catch (refusal) { error = refusal }
+    try { error = restoreError('card', Buffer.from(process.argv[1]), ${giveUp}) } catch (refusal) { error = refusal }
     console.log(JSON.stringify(${asked}))`
   const words = ['--input-type=module', '--eval', program, String(bytes)]
   return JSON.parse(execFileSync(process.execPath, words, { encoding: 'utf8' }))
@@ -66,13 +73,41 @@ test('a large or circular error keeps its class and its simple fields', () => {
   const error = Object.assign(new TypeError('x'), { code: 'E', body: 'y'.repeat(1e6) })
   Object.assign(error, { self: error, rows: Array(1e5).fill({ a: 1 }) })
   Object.assign(error, { response: new Response('', { status: 429 }) })
-  assert.ok(recordError(error).length <= 64 * 1024)
+  assert.ok(recordError(error)().length <= 64 * 1024)
   const restored = again(error)
   assert.deepEqual([restored instanceof TypeError, restored.code], [true, 'E'])
   assert.equal(restored.response.status, 429)
+  for (const name of ['body', 'rows', 'self'])
+    assert.throws(() => restored[name], new RegExp(`lacks its field ${name}`))
+  assert.throws(() => restored.response.json(), /lacks its field json/)
+  assert.doesNotThrow(() => [inspect(restored), JSON.stringify(restored), again(restored)])
 })
 
 test('bytes of another language, or of nobody, fail the job', () => {
   for (const text of ['{"type":"ValueError","message":"x","language":"python"}', 'null', '{'])
-    assert.throws(() => restoreError('card', Buffer.from(text)), UnrecoverableError)
+    assert.throws(() => restoreError('card', Buffer.from(text), giveUp), UnrecoverableError)
+})
+
+test('headers, collections, bytes and long texts come back whole', () => {
+  const fields = {
+    set: new Set([1]),
+    map: new Map([['a', NaN]]),
+    bytes: Buffer.from('ab'),
+    text: 'x'.repeat(40_000),
+  }
+  const response = new Response('', { headers: { 'retry-after': '7' } })
+  const { response: restored, ...rest } = again(Object.assign(new Error(), fields, { response }))
+  assert.deepEqual([rest, restored.headers.get('retry-after')], [fields, '7'])
+})
+
+test('two classes with one name stay apart', () => {
+  const asked = '[error instanceof Bank, error instanceof Stripe]'
+  assert.deepEqual(elsewhere('new Stripe()', asked, asked), [false, true])
+  assert.deepEqual(elsewhere('new Bank()', asked, asked), [true, false])
+})
+
+test('a method of a class that the process has not met ends the job', () => {
+  const asked =
+    '(() => { try { return error.isRetryable?.() } catch ({ message }) { return message } })()'
+  assert.match(elsewhere('new CardDeclined()', asked), /lacks its method isRetryable/)
 })
