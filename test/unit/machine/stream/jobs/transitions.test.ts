@@ -98,7 +98,7 @@ test('delivery reaches jobs only through their transitions and their format', ()
   const ofTable = ['table/commands.ts', 'table/sweep.ts']
   // Delivery writes the entries that move, so it asks which origin they take along and whether they may move.
   const ofMoves = ['group-replays.ts', 'origins.ts', 'superseding.ts']
-  // Its figures leave out the entries of another queue.
-  const expected = ['format.ts', 'own-counts.ts', 'transitions.ts', ...ofTable, ...ofMoves]
+  // It also asserts the cheap rules of a queue.
+  const expected = ['format.ts', 'invariants.ts', 'transitions.ts', ...ofTable, ...ofMoves]
   assert.deepEqual([...new Set(imported)].sort(), expected.sort())
 })
