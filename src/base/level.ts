@@ -98,11 +98,11 @@ export const TENANTS_LEVEL: Level = 16
 export const JOURNAL_LEVEL: Level = 16
 /** From this level on the map stores the zones of nodes. Builds that know it announce them to each other before. */
 export const ZONES_LEVEL: Level = 16
-/** From this level on a journal keeps caught errors, and the order in which calls have ended (machine/stream/journal). */
+/** From this level on a journal keeps caught errors, and the order in which calls have ended. */
 export const STEP_ERRORS_LEVEL: Level = 17
-/** From this level on `unique` and `replace` hold through retries, signals, removals and restores (machine/stream/jobs). */
+/** From this level on `unique` and `replace` hold through retries, signals, removals and restores. */
 export const NAMESAKES_LEVEL: Level = 17
-/** From this level on a job keeps its idempotency key wherever it moves, and a replay gives it a new one and fresh steps. */
+/** From this level on a job keeps its idempotency key when it moves, and a replay has a new one and fresh steps. */
 export const JOB_KEYS_LEVEL: Level = 17
 /** From this level on a job waits only for its own ordering key and tenant (machine/stream/delivery/lanes.ts). */
 export const OWN_KEYS_LEVEL: Level = 17

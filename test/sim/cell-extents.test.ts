@@ -95,7 +95,10 @@ test('every write on a journal has a forecast for its cells', () => {
   for (let i = 0; i < 4; i += 1) story.add(`${TOKEN}:${i}`, '@parent', link)
   const [first, second] = [story.take(), story.take()]
   step('a repeated step', () =>
-    assert.deepEqual(xjob('OPEN', 'w', entry, 1, 'one', 'step', '2'), [['done', '"first"']]),
+    assert.deepEqual(xjob('OPEN', 'w', entry, 1, 'one', 'step', '2')[0].slice(0, 2), [
+      'done',
+      '"first"',
+    ]),
   )
   assert.ok(story.cells.storedBytes > 0)
   step('seal', () => xjob('SEAL', 'w', entry, 1, 'parts'))

@@ -125,7 +125,7 @@ test('the replies for cells end after about a mebibyte, also those of writes', (
   assert.equal(countOf('CELL', 40, 'none', 'children'), 18)
 })
 
-test('a signal does not let the replay of a job that was done run its steps again', () => {
+test('the replay of a job that was done takes a signal, and runs its steps afresh', () => {
   const site = new HandlerSite('replay')
   site.call('configure', { settings: { keepFinished: 100 } })
   let runs = 0
@@ -141,8 +141,7 @@ test('a signal does not let the replay of a job that was done run its steps agai
   const outcome = site.signal(entry, 'go', 1, { by: 'entry' })
   site.work('q', handle)
   site.pass(500)
-  assert.equal(runs, 1)
-  assert.match(outcome.text, /no such job/)
+  assert.deepEqual([runs, outcome], [2, 'accepted'])
 })
 
 test('a queue gets no partitions while it has the outcome of a child to tell', () => {

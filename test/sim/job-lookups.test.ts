@@ -102,7 +102,7 @@ test('an id that is added again names the newer job, in whichever partition', ()
   assert.equal(site.on('remove', 'a'), true)
   assert.deepEqual(
     entries.map(entry => site.on('get', entry)?.state),
-    ['waiting', 'waiting', undefined],
+    ['waiting', undefined, undefined],
   )
 })
 

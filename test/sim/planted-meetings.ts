@@ -35,8 +35,8 @@ export const meetingBugs: readonly Planted[] = [
     edits: [
       {
         file: 'src/machine/stream/jobs/actions.ts',
-        from: 'if (search === null) return removeJob(queue, id, at)',
-        to: 'if (true) return removeJob(queue, id, at)',
+        from: 'if (search === null) return removeJob(queue, named, at)',
+        to: 'if (true) return removeJob(queue, named, at)',
       },
     ],
     caughtBy: MEETINGS,

@@ -343,8 +343,8 @@ test('a wait by entry does not call its job unknown when a newer one with its id
   const [{ entry }] = site.put([{ id: 'a' }], { rememberMs: 100 })
   const waiting = site.begin('wait', { id: entry })
   site.pass(500)
-  site.put([{ id: 'a' }])
-  assert.equal(site.on('remove', 'a'), true)
+  const [newer] = site.put([{ id: 'a' }])
+  assert.equal(site.call('remove', { by: 'entry', name: newer.entry }), true)
   assert.match(waiting().text, /^ERR the job needs an id/)
 })
 

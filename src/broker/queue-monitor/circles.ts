@@ -27,7 +27,10 @@ import { byName } from './top.ts'
 import type { TrackedGroup } from './tracked-group.ts'
 import { circleWords, OF_QUEUE } from './wording.ts'
 
-/** One part reads at most so many entries of queues, and as many of backlogs. The next report goes on where it has stopped. */
+/**
+ * One part reads at most so many entries of queues, and as many of backlogs. The next report goes on where it has
+ * stopped.
+ */
 const READS_MAX = 50_000
 const WAITS_MAX = 40_000
 /** The parents that are followed from the children behind one job. */

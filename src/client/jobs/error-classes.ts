@@ -1,7 +1,7 @@
 // Gives a recorded error its class again (docs/internals/decisions/0064-caught-errors.md).
 //
 // No process can look a class up by its name. So an error that was made again knows the names of its classes, and
-// `instanceof` compares those. Two classes may have one name, so the original error notes how often it was none of them.
+// `instanceof` compares those. Two classes may have one name, so the original error counts the tests that it fails.
 
 import { getOrMake } from '../../base/get-or-make.ts'
 import { propertyOf } from './thrown.ts'

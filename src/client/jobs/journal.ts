@@ -142,7 +142,8 @@ export class Journal {
   }
 
   /**
-   * Code that throws as soon as it gets an error has not gone on past it, although the call of another branch records it.
+   * Code that throws as soon as it gets an error has not gone on past it, although the call of another branch records
+   * it.
    *
    * @param step null: the handler has thrown
    */

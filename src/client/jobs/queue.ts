@@ -507,7 +507,8 @@ export class Queue<Data = unknown, Input = Data> {
    * ```ts
    * await orders.signal('order-7', 'approval', { by: 'ann' })
    * ```
-   * @param rest The value, which is any JSON value of up to 1 MiB, and the options. A call without a value sends `true`.
+   * @param rest The value, which is any JSON value of up to 1 MiB, and the options. A call without a value sends
+   * `true`.
    * @throws {@link UsageError} if you pass `undefined` as the value.
    * @throws {@link ReplyError} with the reason `NO_SUCH_JOB` if the job is unknown or done.
    */

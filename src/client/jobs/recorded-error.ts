@@ -1,4 +1,4 @@
-// Turns the error of a step into JSON, and makes it again in a later run (docs/internals/decisions/0064-caught-errors.md).
+// Turns the error of a step into JSON, and makes it again in a later run (decision 64).
 //
 // A field that cannot be recorded must not read as missing, or the handler would take another branch. It ends the job.
 

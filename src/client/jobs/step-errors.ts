@@ -65,7 +65,9 @@ export class StepErrors {
     return caught
   }
 
-  /** The errors of calls that `thrown` is or has as its causes. Several steps may throw one object, so the last counts. */
+  /**
+   * The errors of calls that `thrown` is or has as its causes. Several steps may throw one object, so the last counts.
+   */
   behind(thrown: unknown, step: CellCall | null = null): CallError[] {
     const found: CallError[] = []
     if (this.#all.length === 0) return found

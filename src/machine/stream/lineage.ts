@@ -1,6 +1,7 @@
 // What lets a restore tell the entries that a stream has lost from those that its groups have finished (join.ts).
 //
-//   lineage := origin, u8 isTimed, ID of the trim, count, ( group, count, ( ID before, last ID ) x count ) x count, [births]
+//   lineage := origin, u8 isTimed, ID of the trim, count, ( group, count, ( ID before, last ID ) x count ) x count,
+//              [births]
 
 import type { Argv } from '../../base/argv.ts'
 import type { Reader, Writer } from '../../base/bytes.ts'

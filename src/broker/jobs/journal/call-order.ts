@@ -13,7 +13,9 @@ import type { JobCommands } from '../commands.ts'
 const PATIENCE_MS: Ms = 1_000
 /** A branch gets this long to ask for its next recorded call. */
 const NEXT_CALL_MS: Ms = 100
-/** The last part of each such time follows the answer to a ping, so that a worker's stall or distance does not count. */
+/**
+ * The last part of each such time follows the answer to a ping, so that a worker's stall or distance does not count.
+ */
 const HEARD_MS: Ms = 50
 /** The rank of a call that has ended at another node. It is above that of any call in one attempt. */
 const UNKNOWN_RANK = 10_000

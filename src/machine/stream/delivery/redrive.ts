@@ -31,7 +31,9 @@ const tooManyRedrives = fail(
 
 /** The letters above `after` and up to `last`. A search moves `after` past those that it has looked at. */
 export type LetterRange = { after: StreamId; readonly last: StreamId }
-/** So many of the oldest letters, perhaps only in a range. A search counts the `superseded` ones that it passes over. */
+/**
+ * So many of the oldest letters, perhaps only in a range. A search counts the `superseded` ones that it passes over.
+ */
 export type Oldest = {
   readonly count: number
   readonly range: LetterRange | null

@@ -120,7 +120,9 @@ export function removeNamesakes(
   return rest !== null ? REMOVAL_GOES_ON : removeJob(queue, named, at) || hasRemoved
 }
 
-/** The jobs to which an id may go back. A range that begins at 0-0 is a guess, and too wide for each of many removals. */
+/**
+ * The jobs to which an id may go back. A range that begins at 0-0 is a guess, and too wide for each of many removals.
+ */
 function searchHeirs(state: Keyspace, key: string, id: string): EarlierSearch | null {
   const isNoted = ({ from, isOrdered }: EarlierJobs): boolean =>
     isOrdered && !equalIds(from, MIN_ID)

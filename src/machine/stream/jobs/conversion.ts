@@ -1,4 +1,4 @@
-// Lets a plain queue that holds no job and remembers no id give its name to a partitioned one, which takes over its groups and settings.
+// Lets a plain queue without jobs and ids give its name to a partitioned one, which takes its groups and settings.
 
 import { isUtf8 } from 'node:buffer'
 import { KEEPING_LEVEL, type Level, TENANTS_LEVEL } from '../../../base/level.ts'

@@ -12,7 +12,9 @@ import { JOB_FIELDS } from '../jobs/format.ts'
 import { latin1Of } from '../jobs/queue-settings.ts'
 import { DIGEST_LENGTH, linkOf } from './parent-link.ts'
 
-/** A link has the keys of so many ancestors, the nearest ones. That decides replies, so it changes only with a level. */
+/**
+ * A link has the keys of so many ancestors, the nearest ones. That decides replies, so it changes only with a level.
+ */
 const KEYS_MAX = 64
 
 /** Both texts are latin1. */

@@ -123,7 +123,10 @@ function retriesOf({ retryCount }: Tenant, journals: Journals | null): number {
   return Math.max(0, retryCount - (journals?.parkedCount ?? 0))
 }
 
-/** The jobs of `tenant` that wait for a retry or for their ordering key. Parked jobs may wait for weeks, and do not count. */
+/**
+ * The jobs of `tenant` that wait for a retry or for their ordering key. Parked jobs may wait for weeks, and do not
+ * count.
+ */
 function stalledOf(tenant: Tenant, journals: Journals | null): number {
   const { rowCount, running, line, retryCount } = tenant
   return rowCount - running - line.size - retryCount + retriesOf(tenant, journals)

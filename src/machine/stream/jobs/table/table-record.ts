@@ -3,7 +3,8 @@
 //   record := varint sequence of the entry, body
 //   body   := varint flags, varint time of writing, varint time of the entry, [ID of the first entry], varint x 2,
 //             time x 5, text x 4, [tenant of the backlog], [namesakes]
-//   namesakes := varint 0: no earlier jobs, 1: unordered, 2: ordered, 3: with several keys; [ID x 2], time x 3     (from NAMESAKES_LEVEL on)
+//   namesakes := varint kind, [ID x 2], time x 3       from NAMESAKES_LEVEL on
+//   kind      := 0: no earlier jobs, 1: unordered, 2: ordered, 3: with several keys
 //   time   := varint 0: none; otherwise 1 + twice the ms since the time of writing, or twice the ms before it
 //
 // The numbers, times and texts are in the order of `TableRecord`. The jobs of a batch have equal bodies

@@ -7,8 +7,9 @@
 // the number of the job's cells follows, and then any held keys (held-keys.ts).
 // The state `stored` stands alone: the step has the result that was sent.
 //
-// From STEP_ERRORS_LEVEL on, CELL and OPEN add one item for a cell that is complete or lingers. It has when the cell was
-// complete, the number of the job's cells, `isOutlasted`, `lingerMs`, and any order. A step that has `failed` has its error.
+// From STEP_ERRORS_LEVEL on, CELL and OPEN add one item for a cell that is complete or lingers. It has when the cell
+// was complete, the number of the job's cells, `isOutlasted`, `lingerMs`, and any order. The value of a step that has
+// `failed` is its error.
 
 import { type Level, STEP_ERRORS_LEVEL } from '../../../../base/level.ts'
 import { entryIn, partitionOfKey } from '../../../../base/partitions.ts'
