@@ -83,7 +83,7 @@ export function trim(step: DeliveryStep): void {
   if (delivery.retention.policy === 'acked') sweep(step, delivery)
   else removeExcess(step, delivery)
   if (stream.length === before) return
-  stream.trail?.retries.dropBefore(stream.length === 0 ? null : stream.firstId())
+  stream.trail?.dropRetriesBefore(stream.length === 0 ? null : stream.firstId())
   // With DELREF an entry may have left its lane.
   state.touch(key)
   state.notify(EVENT.STREAM, 'xtrim', key)

@@ -20,6 +20,7 @@ import {
   MAX_ID,
   MIN_ID,
   nextId,
+  previousId,
   type StreamId,
 } from '../stream-id.ts'
 import { RANGES, Replays, UNFINISHED } from './replay-ranges.ts'
@@ -62,6 +63,18 @@ export class Trail {
   /** Whether a dead letter that has returned to the queue may still be unfinished. */
   get hasRetries(): boolean {
     return this.#steps.dead.size > 0
+  }
+
+  /** After a replay, a job may have died twice in one entry. Its two retries then belong together without that entry. */
+  get mayHaveTwins(): boolean {
+    return this.replays.groups.size > 0
+  }
+
+  /** Forgets the retries that a replay no longer needs. @param firstId null: the stream is empty */
+  dropRetriesBefore(firstId: StreamId | null): void {
+    this.retries.dropBefore(
+      firstId && this.mayHaveTwins ? (previousId(firstId) ?? MIN_ID) : firstId,
+    )
   }
 
   /** The entry `entryId` of the queue has become the dead letter `letterId`. */

@@ -452,12 +452,12 @@ function retry(step: DeliveryStep, event: Retry): void {
   const { stream } = step
   const { groupName, entry, entryId, diedAs } = event
   if (groupName === WORKERS) enterQueue(step, 'dead', event)
-  stream.trail?.retries.dropBefore(stream.firstId())
+  stream.trail?.dropRetriesBefore(stream.firstId())
   if (diedAs !== null && mayKeep(step, diedAs, entryId))
     trailFor(step, entry)?.retries.add({ entryId, earlier: diedAs })
 }
 
-/** Whether the queue may still have the entry `diedAs`, whose retry is `entryId`. */
+/** Whether the queue may still have the entry `diedAs`, whose retry is `entryId`, or another retry of it. */
 function mayKeep({ stream, at }: OnStream, diedAs: StreamId, entryId: StreamId): boolean {
   const { lineage, delivery, groups } = stream
   // If the stream was made anew with IDs of a client's choice, another job may have the ID in an old letter.
@@ -465,7 +465,8 @@ function mayKeep({ stream, at }: OnStream, diedAs: StreamId, entryId: StreamId):
   const keepsNone = delivery?.retention.maxLength === 0 && groups.size === 1
   if (at.level < FENCE_LEVEL || !hasUniqueIds || keepsNone) return false
   if (compareIds(diedAs, stream.trail?.reusedUpTo ?? MIN_ID) <= 0) return false
-  return compareIds(stream.firstId(), diedAs) <= 0 && compareIds(diedAs, entryId) < 0
+  const mayHaveAny = stream.trail?.mayHaveTwins || compareIds(stream.firstId(), diedAs) <= 0
+  return mayHaveAny && compareIds(diedAs, entryId) < 0
 }
 
 function forget({ state, key, at }: OnQueue, id: string): void {

@@ -187,7 +187,9 @@ export class Book {
   #left(job: Job, was: readonly Row[]): void {
     // A restored edit is dropped when it becomes due, if a later `replace` has missed it.
     const isReplaced = job.options.replace && job.hasLostEntry && was[0]?.place === 'later'
-    if (isReplaced || was.some(row => this.#isRemoved(job, row))) job.isRemoved = true
+    // If a removal has taken the retry of a job that was also being replayed, the next seek drops that replay.
+    const isDropped = job.mayRepeat && job.hasLostEntry && this.licence.feature === 'seek'
+    if (isReplaced || isDropped || was.some(row => this.#isRemoved(job, row))) job.isRemoved = true
     else if (job.done === null || was.every(isDead))
       this.fail('nothing-vanishes', `${job} was ${was[0]?.state}, and no call has asked to end it`)
   }

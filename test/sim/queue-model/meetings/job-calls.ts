@@ -322,7 +322,7 @@ export function seek(desk: Desk, group: string): void {
     job.features.add('seek')
     job.mayRepeat ||= group === desk.worker.group
   }
-  desk.call('seek', { group, time: 0 })
+  desk.call('seek', { group, time: 0 }, { feature: 'seek' })
   // A job that was retried is replayed at one of its entries, which the queue may not have kept.
   const isWhole = (job: Job): boolean => !job.isRemoved && !job.mayDie
   const missed = [...jobs].find(job => isWhole(job) && !book.rowsOf(job).some(isUnfinished))

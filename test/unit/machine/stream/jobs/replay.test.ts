@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FENCE_LEVEL } from '../../../../../src/base/level.ts'
+import { FENCE_LEVEL, JOB_KEYS_LEVEL } from '../../../../../src/base/level.ts'
 import { RETRIES_MAX, Retries } from '../../../../../src/machine/stream/jobs/retries.ts'
 import { Prng } from '../../../../sim/prng.ts'
 import { deliveredOf, mapOf } from '../../../../support/delivery/answers.ts'
@@ -218,4 +218,16 @@ test('the skips of a replay count as memory until it has passed them', () => {
   q.run('XGROUP SETID q workers 0')
   assert.ok(stream().memoryWithoutGroups() > before)
   assert.deepEqual([q.work(), stream().lineage.skips.size], ['1234', 0])
+})
+
+test('a job that has died in its first run and in a replay runs once in the next, also if its entry is gone', () => {
+  const q = new Queue({ keepFinished: 4 }, () => '', JOB_KEYS_LEVEL)
+  assert.equal(q.work('1'), '1234')
+  q.run('XGROUP SETID q workers 0')
+  assert.equal(q.work('1'), '1234')
+  q.run('XADD q * data 5')
+  assert.equal(q.work(), '5')
+  q.redrive()
+  assert.equal(q.work(), '11')
+  assert.equal(q.replay(), '451')
 })
