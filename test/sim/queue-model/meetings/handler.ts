@@ -95,6 +95,7 @@ export class Handler {
       if (name === SIGNAL && job.signal !== null && !job.mayRepeat)
         book.fail('signal-arrives', `${job} waits for the signal ${job.signal}, which was accepted`)
       job.waitsFor = name
+      job.waitsAt.set(attempt.leased.entry, name)
       puppet.finish(attempt, { kind: 'parked', cells: [name] })
     }
     return puppet.ask(attempt, { name, caught: [], ...words }, hear, call)

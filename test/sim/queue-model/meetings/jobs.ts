@@ -51,6 +51,8 @@ export class Job {
   signal: string | null = null
   /** The cell that it has last parked for. */
   waitsFor = ''
+  /** The same for each of its entries, since a replay may wait beside a retry. */
+  readonly waitsAt = new Map<string, string>()
   /** How often its handler will still reject it. */
   rejections = 0
   addedAt = 0

@@ -176,7 +176,7 @@ export class Puppet {
     if ((leased.tenant ?? '') !== tenant || (job.parent === null && leased.id !== id))
       book.fail('values-arrive', `${job} has arrived as ${leased.tenant}/${leased.id}`)
     if (this.group === WORKERS) this.#checkStart(job, leased)
-    const passage = this.#passageOf(job, leased.idempotencyKey ?? '')
+    const passage = this.#passageOf(job, leased.idempotencyKey ?? '', leased.delivery)
     const attempt: Attempt = {
       ...{ job, passage, leased, startedAt: book.now },
       ...{ next: null, isCancelled: false },
@@ -214,12 +214,14 @@ export class Puppet {
       book.fail('in-order', `${job} has started before job ${first?.data}`)
   }
 
-  #passageOf(job: Job, key: string): Passage {
+  #passageOf(job: Job, key: string, delivery: number): Passage {
     const [book, group] = [this.#book, this.group]
     const passages = job.passages.getOrInsert(group, [])
     const owner = key === '' ? job : this.#keys.getOrInsert(key, job)
     if (owner !== job) book.fail('own-key', `${job} has the key ${key} of ${owner}`)
     const known = passages.find(each => each.key === key || (each.key === '' && !each.isDone))
+    // A seek may deliver a running job again before its ack has come. Only then do its deliveries go on counting.
+    if (known?.isDone && job.mayRepeat && delivery > 1) known.isDone = false
     if (known?.isDone) book.fail('own-key', `${job} runs again with the key that it was done with`)
     if (known !== undefined) return Object.assign(known, { key })
     if (passages.length > 0 && job.parent === null) {

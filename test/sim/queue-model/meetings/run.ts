@@ -162,7 +162,10 @@ function drain(desk: Desk): void {
     const rows = book.rows.filter(isUnfinished)
     const unsignalled = rows.filter(row => {
       const job = book.jobOf(row)
-      return row.state === 'parked' && job.waitsFor === SIGNAL
+      return (
+        row.state === 'parked' &&
+        [job.waitsFor, job.waitsAt.get(book.entryOf(row))].includes(SIGNAL)
+      )
     })
     const dueAt = Math.min(...rows.map(row => row.dueAt || Infinity))
     for (const row of unsignalled) desk.alone(() => jobs.signal(desk, jobs.targetAt(book, row)))
