@@ -139,9 +139,13 @@ async function changeMatching(
   if (given === undefined) await requireVersion(on, TENANTS_LEVEL, `${instead}this needs`)
   const filter = given ?? JobFilter.create()
   const inGroup = group === WORKERS ? '' : ` in the group ${shownName(group)}`
+  const spared =
+    name === 'delayed' && filter.parked === undefined
+      ? ', except parked ones from cluster version 17 on'
+      : ''
   if (done === 'removed' && !flags.yes)
     await confirm(
-      `All ${name} jobs of ${shownName(queue)}${inGroup}${filterWords(filter)} would be deleted`,
+      `All ${name} jobs of ${shownName(queue)}${inGroup}${filterWords(filter)} would be deleted${spared}`,
       'nothing was deleted',
     )
   let [count, superseded] = [0, 0]

@@ -65,7 +65,7 @@ export class Trail {
     return this.#steps.dead.size > 0
   }
 
-  /** After a replay, a job may have died twice in one entry. Its two retries then belong together without that entry. */
+  /** After a replay, a job may have died twice in one entry. Its retries belong together even if that is gone. */
   get mayHaveTwins(): boolean {
     return this.replays.groups.size > 0
   }
