@@ -192,7 +192,9 @@ export function signal(
   const jobs = target.jobs.filter(job => book.rowsOf(job).some(isOpen))
   const value = `${Math.round(book.now) % 1e6}`
   const request = { ...target.selector, signal: SIGNAL, value: Buffer.from(value) }
-  for (const job of jobs) job.signals.add(value)
+  // An earlier job that a later plain add has displaced still has the id, so the signal may reach it too.
+  const reached = target.isById ? book.namesakes.get(target.job.name) : jobs
+  for (const job of reached) job.signals.add(value)
   const isSure = jobs.length === 1 && target.jobs.at(-1) === jobs[0] && !jobs[0].mayRepeat
   const outcome = isSure ? desk.call('signal', request) : desk.attempt('signal', request)
   if (!isSure) return
@@ -280,11 +282,13 @@ export function remove(desk: Desk, target = drawTarget(desk, () => true)): void 
   desk.call('remove', selector, { feature: 'remove', removes })
   // Before the upgrade, the queue did not note earlier jobs with another order.
   const isKnown = (each: Job): boolean =>
-    jobs.every(other => other.lane === each.lane) || !each.isOld
+    !each.isOrphan && (jobs.every(other => other.lane === each.lane) || !each.isOld)
   const must = isById ? [holder, ...jobs.filter(each => book.isUpgraded && isKnown(each))] : [job]
   const left = must.find(each => book.isUnfinished(each) && !each.mayRepeat)
   if (left !== undefined) book.fail('id-names-jobs', `${left} is left after the removal of ${job}`)
-  if (isById) for (const each of jobs) each.hasLostId = true
+  if (isById)
+    for (const each of jobs)
+      Object.assign(each, { hasLostId: true, isOrphan: each.isOrphan || !book.isUpgraded })
 }
 
 export function removeAll(desk: Desk): void {

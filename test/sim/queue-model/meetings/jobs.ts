@@ -49,6 +49,8 @@ export class Job {
   /** The values of the signals that it may have got, and the one that it must have. */
   readonly signals = new Set<string>()
   signal: string | null = null
+  /** A removal before the upgrade has freed its id, so the queue no longer knows that it has one. */
+  isOrphan = false
   /** The cell that it has last parked for. */
   waitsFor = ''
   /** The same for each of its entries, since a replay may wait beside a retry. */
