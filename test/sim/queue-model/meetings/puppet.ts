@@ -131,7 +131,10 @@ export class Puppet {
     for (const [call, { request }] of this.#open)
       if (request.token === leased.token) this.#open.delete(call)
     this.#book.tell(`${this.group} ends ${job}: ${outcome.kind} ${outcome.cells ?? ''}`)
-    if (outcome.kind === 'done') passage.isDone = !isCancelled
+    // The node may have ended an attempt at its time limit before the worker hears of it.
+    const isOverdue =
+      leased.timeoutMs > 0 && this.#book.now - attempt.startedAt >= leased.timeoutMs - 1
+    if (outcome.kind === 'done') passage.isDone = !isCancelled && !isOverdue
     if (this.group === WORKERS) {
       if (outcome.kind === 'done') job.done = { at: this.#book.now, result: `${outcome.result}` }
       job.mayDie ||= outcome.kind === 'failed' || outcome.kind === 'rejected'
