@@ -409,3 +409,24 @@ def test_an_error_whose_class_is_gone_kills_the_job_even_if_it_is_caught(runner:
     with pytest.raises(slotcast.JobError, match=r"step 'card' .* cannot be made again .*Gone: declined"):
         runner.run(handle, attempts=5)
     assert (effects, len(runner.failures)) == (["run 1"], 1)
+
+
+@pytest.mark.parametrize("way", ["exit", "cancel"])
+def test_a_caught_error_that_is_no_exception_stays_caught(runner: Runner, effects: Effects, way: str) -> None:
+    def card() -> None:
+        effects.append("card")
+        raise SystemExit(2) if way == "exit" else asyncio.CancelledError
+
+    def in_thread(job: slotcast.Job[None]) -> None:
+        with contextlib.suppress(SystemExit):
+            job.step("card", card)
+        job.step("wallet", effects.of("wallet"))
+        job.sleep("nap", 0.3)
+
+    async def in_task(job: aio.Job[None]) -> None:
+        await asyncio.gather(job.step("card", card), return_exceptions=True)
+        await job.step("wallet", effects.of("wallet"))
+        await job.sleep("nap", 0.3)
+
+    runner.run(in_thread if way == "exit" else in_task)
+    assert effects == ["card", "wallet"]

@@ -136,7 +136,7 @@ def test_only_a_module_that_defines_the_class_is_imported(tmp_path: Path, monkey
     (tmp_path / "late_script.py").write_text("raise SystemExit")
     monkeypatch.syspath_prepend(tmp_path)
 
-    def read(name: str) -> Exception:
+    def read(name: str) -> BaseException:
         return read_error({"python": {"class": [name], "text": "", "fields": {}}}, ErrorClasses(None))
 
     assert type(read("late_bank:Refused")) is sys.modules.pop("late_bank").Refused

@@ -22,7 +22,7 @@ from ._classes import ErrorClasses
 from ._errors import Parked, SlotcastError, UnrecoverableError, is_retry_later, text_of, without_parked
 from ._generated.work_pb2 import CaughtError, CellAnswer, CellRequest, JobOutcome
 from ._new_job import NewJob
-from ._recorded_error import Record, read_error, write_error
+from ._recorded_error import NEVER_RECORDED, Record, read_error, write_error
 from ._step_errors import StepErrors
 from ._task_groups import TaskGroups
 from ._turns import Pauses, Turn, Turns, running_future
@@ -227,7 +227,7 @@ class Journal:
 
     def keep_error(self, step: Call, error: BaseException) -> None:
         """The step has failed in its turn."""
-        if isinstance(error, Exception):
+        if not isinstance(error, NEVER_RECORDED):
             self._keep(step, error, error, {})
 
     def keep_cancellation(self, step: Call, cancellation: BaseException, error: BaseException, notes: Record) -> None:

@@ -17,10 +17,13 @@ from typing import Any, Never
 from uuid import UUID
 
 from ._classes import ErrorClasses, NoSuchClass, name_of_class, named_class, subclass
-from ._errors import UnrecoverableError
+from ._errors import Parked, UnrecoverableError
 from ._failure import type_of
 
 Record = dict[str, Any]
+
+# These end a run from outside. Any other exception is the outcome of its step, even SystemExit.
+NEVER_RECORDED = (Parked, KeyboardInterrupt, GeneratorExit)
 
 _BYTES_MAX = 2**16
 # Each try allows a field or a message fewer characters, and a group fewer members of one class.
@@ -75,14 +78,16 @@ def write_error(error: BaseException, notes: Record) -> bytes:
     return _dump({"type": type_of(error)[:400], "message": _text_of(error)[:400], "python": None})
 
 
-def read_error(record: Record, classes: ErrorClasses) -> Exception:
+def read_error(record: Record, classes: ErrorClasses) -> BaseException:
     """Raises any exception if the error cannot be made again."""
     if "python" not in record:
         raise ValueError("a worker in another language has recorded it")
     if record["python"] is None:
         raise ValueError("it was too large")
-    if not isinstance(error := _Reader(classes).error(record["python"]), Exception):
-        raise TypeError("it is no Exception")
+    if "cancelled" in record:
+        raise ValueError("a handler with asyncio has cancelled the step")
+    if isinstance(error := _Reader(classes).error(record["python"]), NEVER_RECORDED):
+        raise TypeError("no step ends with such an error")
     return error
 
 
