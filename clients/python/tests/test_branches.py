@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import dataclasses
 import inspect
 import threading
 import time
@@ -430,3 +431,30 @@ def test_a_caught_error_that_is_no_exception_stays_caught(runner: Runner, effect
 
     runner.run(in_thread if way == "exit" else in_task)
     assert effects == ["card", "wallet"]
+
+
+@dataclasses.dataclass(frozen=True)
+class Frozen(Exception):
+    code: int
+
+
+@pytest.mark.parametrize("way", ["thread", "task"])
+def test_an_error_that_is_a_frozen_dataclass_reaches_its_handler(runner: Runner, way: str) -> None:
+    def card() -> None:
+        raise Frozen(402)
+
+    def in_thread(job: slotcast.Job[None]) -> object:
+        try:
+            return job.step("card", card)
+        except Frozen as error:
+            job.sleep("nap", 0.05)
+            return error.code
+
+    async def in_task(job: aio.Job[None]) -> object:
+        try:
+            return await job.step("card", card)
+        except Frozen as error:
+            await job.sleep("nap", 0.05)
+            return error.code
+
+    assert runner.run(in_thread if way == "thread" else in_task) == 402

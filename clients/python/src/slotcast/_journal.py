@@ -9,7 +9,7 @@ import itertools
 import os
 import sys
 import threading
-from collections.abc import Coroutine, Iterable, Iterator
+from collections.abc import Coroutine, Generator, Iterable
 from concurrent.futures import Future
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -18,6 +18,7 @@ from typing import Any
 from . import _clock, _json
 from ._answers import Answer, ChildrenFailed, error_of, results_of, value_of
 from ._arguments import Duration, Name
+from ._blocks import block
 from ._classes import ErrorClasses
 from ._errors import Parked, SlotcastError, UnrecoverableError, is_retry_later, text_of, without_parked
 from ._generated.work_pb2 import CaughtError, CellAnswer, CellRequest, JobOutcome
@@ -196,8 +197,8 @@ class Journal:
 
     # The function of a step runs and ends.
 
-    @contextlib.contextmanager
-    def inside(self, step: Call) -> Iterator[None]:
+    @block
+    def inside(self, step: Call) -> Generator[None]:
         step.inner = Turns(self._pauses)
         token = _ENCLOSING_STEP.set(step)
         try:

@@ -3,12 +3,13 @@
 import asyncio
 import contextlib
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from typing import Any
 
 from . import _clock
 from ._answers import Answer, signal_of
 from ._arguments import check_callable
+from ._blocks import block
 from ._calls import complete
 from ._errors import Parked
 from ._generated.work_pb2 import CellAnswer
@@ -173,8 +174,8 @@ class _Step:
         journal.give(call, error, record)  # so a retry of the dead job runs the step
         raise error
 
-    @contextlib.contextmanager
-    def _cancellable(self) -> Iterator[None]:
+    @block
+    def _cancellable(self) -> Generator[None]:
         """Only the function is cancelled. The node must still learn how the step has ended."""
         if self._cancellation is not None:
             raise asyncio.CancelledError
@@ -185,8 +186,8 @@ class _Step:
             self._is_cancellable = False
 
 
-@contextlib.contextmanager
-def _watching(journal: Journal) -> Iterator[None]:
+@block
+def _watching(journal: Journal) -> Generator[None]:
     caller = {task} if (task := asyncio.current_task()) else set()
     journal.groups.callers |= caller
     try:

@@ -1,14 +1,14 @@
 """Steps and waits of a blocking handler."""
 
-import contextlib
 import inspect
 import os
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from typing import Any
 
 from ._answers import Answer, signal_of
 from ._arguments import check_callable
+from ._blocks import block
 from ._generated.work_pb2 import CellAnswer
 from ._journal import Call, Journal
 from ._process import end_if_child
@@ -58,8 +58,8 @@ def settle(journal: Journal, error: BaseException | None) -> None:
             return journal.conclude(error)
 
 
-@contextlib.contextmanager
-def _calling(journal: Journal, begin: Callable[..., Call], *args: object) -> Iterator[Call]:
+@block
+def _calling(journal: Journal, begin: Callable[..., Call], *args: object) -> Generator[Call]:
     call = None
     try:
         yield (call := begin(*args))
