@@ -458,3 +458,14 @@ def test_an_error_that_is_a_frozen_dataclass_reaches_its_handler(runner: Runner,
             return error.code
 
     assert runner.run(in_thread if way == "thread" else in_task) == 402
+
+
+def test_the_caught_error_of_a_map_stands_for_its_other_items(runner: Runner, effects: Effects) -> None:
+    def handle(job: slotcast.Job[None]) -> None:
+        with ThreadPoolExecutor() as pool, contextlib.suppress(LookupError):
+            list(pool.map(lambda name: job.step(name, effects.of(name, fails=1, takes=0.1)), "ab"))
+        job.step("fallback", effects.of("fallback"))
+        job.sleep("nap", 0.3)
+
+    runner.run(handle)
+    assert sorted(effects) == ["a", "b", "fallback"]

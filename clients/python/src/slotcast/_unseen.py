@@ -8,6 +8,7 @@ import contextlib
 import functools
 import sys
 import threading
+import traceback
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from types import FrameType
@@ -18,6 +19,7 @@ from ._errors import Parked, without_parked
 # These functions catch what leaves a pool's task or a thread.
 _RUNS_WORK_ITEM = "_WorkItem.run"
 _RUNS_THREAD = "Thread._bootstrap_inner"
+_YIELDS_RESULTS_OF_MAP = "Executor.map.<locals>.result_iterator"
 
 
 class _WatchedFuture(Future[Any]):
@@ -60,8 +62,9 @@ class Branches:
     def unseen(self) -> list[BaseException]:
         """Returns each error once, since it then counts as seen."""
         errors = [task.exception() for task in self._tasks if task.done() and task._log_traceback]
-        unread = [each for each in self._futures.copy() if each.done() and not vars(each).get("_slotcast_is_seen")]
-        errors += [future.exception() for future in unread]
+        done = [each for each in self._futures.copy() if each.done()]
+        dropped = {other for each in done for other in _dropped_by_map(vars(each)["_exception"])}
+        errors += [each.exception() for each in done if each not in dropped and not vars(each).get("_slotcast_is_seen")]
         for each, error in self._threads.copy().items():
             if error.__traceback__ and error.__traceback__.tb_frame.f_code.co_qualname == _RUNS_THREAD:
                 errors.append(self._threads.pop(each))
@@ -103,6 +106,14 @@ def quiet_if_parked() -> None:
     if task := asyncio.current_task():
         for future in (task, *_awaiting(task)):
             future.add_done_callback(_see_parked)
+
+
+def _dropped_by_map(error: BaseException | None) -> Iterator[Future[Any]]:
+    """A pool's `map` raises only its first error, which stands for the others, since no caller can reach those."""
+    if error is not None and without_parked(error) is not None:
+        for frame, _ in traceback.walk_tb(error.__traceback__):
+            if frame.f_code.co_qualname == _YIELDS_RESULTS_OF_MAP:
+                yield from frame.f_locals.get("fs", ())
 
 
 def _see_parked(future: asyncio.Future[Any]) -> None:
