@@ -469,3 +469,15 @@ def test_the_caught_error_of_a_map_stands_for_its_other_items(runner: Runner, ef
 
     runner.run(handle)
     assert sorted(effects) == ["a", "b", "fallback"]
+
+
+def test_a_late_error_of_a_branch_beside_a_wait_fails_the_attempt(runner: Runner) -> None:
+    async def request() -> None:
+        await asyncio.sleep(0.6)
+        raise LookupError("nobody can approve")
+
+    async def handle(job: aio.Job[None]) -> None:
+        await asyncio.gather(job.wait_for("approval"), request())
+
+    with pytest.raises(slotcast.JobError, match="nobody can approve"):
+        runner.run(handle)

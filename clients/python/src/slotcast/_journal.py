@@ -99,6 +99,7 @@ class Journal:
         self._parked_at: float | None = None  # only until a late branch is reported
         self._parked_calls: list[Call] = []
         self._got_parked: set[object] = set()
+        self._cut_off: set[asyncio.Future[Any]] = set()
 
     def _send(self, request: CellRequest, answer: Future[Answer]) -> None:
         raise NotImplementedError
@@ -156,6 +157,20 @@ class Journal:
         parked = [call for call in self._parked_calls if step is None or step.first.call in call.first.within]
         if parked and (error is not None or all(call.previous for call in parked)):
             self._note_late(_OUTLASTING_SECONDS)
+
+    def watch_cut_off(self, awaiting: Iterable[asyncio.Future[Any]]) -> None:
+        """A `gather` that has raised Parked swallows the later errors of its items, so another run must meet them."""
+
+        def note_end(task: asyncio.Future[Any]) -> None:
+            if task._exception is not None and not _comes_from_parked(task._exception):
+                self._note_late(_OUTLASTING_SECONDS)
+
+        for future in awaiting:
+            if self.parked and future not in self._cut_off:
+                self._cut_off.add(future)
+                for task in getattr(future, "_children", ()):
+                    if not task.done():
+                        task.add_done_callback(note_end)
 
     def _note_late(self, margin: float) -> None:
         """A caller that has not caught Parked is a branch that the wait has cut off."""

@@ -17,7 +17,7 @@ from ._journal import Call, Journal, record_in
 from ._process import end_if_child
 from ._recorded_error import Record
 from ._turns import let_tasks_run
-from ._unseen import quiet_if_parked
+from ._unseen import awaiting_all, quiet_if_parked
 
 # A step that was cancelled waits twice as long for that to happen again, and these seconds more.
 _CANCEL_SLACK_SECONDS = 5
@@ -196,6 +196,7 @@ def _watching(journal: Journal) -> Generator[None]:
         journal.note_raised(error)
         if isinstance(error, Parked):
             quiet_if_parked()
+            journal.watch_cut_off(awaiting_all(caller))
         raise
     finally:
         journal.groups.callers -= caller
