@@ -145,3 +145,10 @@ def test_only_a_module_that_defines_the_class_is_imported(tmp_path: Path, monkey
             read(name)
     with pytest.raises(ValueError, match="another language"):
         read_error({"type": "Declined", "message": "no"}, ErrorClasses(None))
+
+
+def test_an_error_that_lists_itself_keeps_that_list() -> None:
+    inner = Declined(code=2)
+    inner.detail = [inner]
+    made = again(Declined(code=1, detail={"card": inner})).detail["card"]
+    assert (made.code, made.detail) == (2, [made])

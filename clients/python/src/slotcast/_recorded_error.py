@@ -99,6 +99,7 @@ class _Writer:
     def __init__(self, characters: int, twins: int) -> None:
         self._characters, self._twins = characters, twins
         self._room = self._errors = 0
+        self._owner: BaseException | None = None
 
     def error(self, error: BaseException, outer: tuple[int, ...]) -> Record:
         self._errors += 1
@@ -114,7 +115,7 @@ class _Writer:
             record["args"] = [self._field(each, outer) for each in error.args[:32]]
         if names[0].startswith("pydantic_core") and hasattr(error, "from_exception_data"):
             record["pydantic"] = self._of_pydantic(error, outer)
-        record["fields"] = {name: self._field(value, outer) for name, value in _fields_of(error)}
+        record["fields"] = {name: self._field(value, outer, error) for name, value in _fields_of(error)}
         if (cause := error.__cause__) is not None and id(cause) not in outer and len(outer) < _DEPTH_MAX:
             record["cause"] = self.error(cause, outer)
         return record
@@ -133,17 +134,19 @@ class _Writer:
         lines = [[self._field(line[part], outer) for part in parts] for line in error.errors()[: self._twins]]
         return [error.title, lines]
 
-    def _field(self, value: object, outer: tuple[int, ...]) -> object:
-        before, self._room = self._room, self._characters
+    def _field(self, value: object, outer: tuple[int, ...], owner: BaseException | None = None) -> object:
+        before, self._room, self._owner = (self._room, self._owner), self._characters, owner
         try:
             return self._value(value, outer)
         except _TooLarge:
             return {"unrecorded": {}}
         finally:
-            self._room = before
+            self._room, self._owner = before
 
     def _value(self, value: Any, outer: tuple[int, ...]) -> object:
         self._room -= 2 + (len(value) if isinstance(value, str | bytes) else 0)
+        if value is not None and value is self._owner:  # Django's ValidationError lists itself
+            return {"owner": None}
         if self._room < 0 or len(outer) > 3 * _DEPTH_MAX or id(value) in outer:
             raise _TooLarge
         kind, inner = type(value), (*outer, id(value))
@@ -174,25 +177,32 @@ class _Writer:
 class _Reader:
     def __init__(self, classes: ErrorClasses) -> None:
         self._classes = classes
+        self._owners: list[BaseException] = []
 
     def error(self, record: Record) -> BaseException:
         if not issubclass(kind := self._classes.find(record["class"]), BaseException):
             raise NoSuchClass(f"{kind.__qualname__} is no exception")
         args = tuple(self._value(each, f"{kind.__name__}.args") for each in record.get("args", ()))
-        fields = {name: self._value(each, f"{kind.__name__}.{name}") for name, each in record["fields"].items()}
         members = [self.error(each) for each in record.get("members", ())]
         if "pydantic" in record:
             error = self._of_pydantic(*record["pydantic"])
         else:
             args = (record["title"], members) if members else args
-            error, shadows = _instance(kind, args, fields)
+            error, shadows = self._instance(kind, args, record["fields"])
             if not _text_of(error).startswith(text := str(record["text"])):
                 shadows["__str__"] = lambda _: text
             if shadows:
-                error, _ = _instance(subclass(name_of_class(kind), [kind], shadows), args, fields)
+                error, _ = self._instance(subclass(name_of_class(kind), [kind], shadows), args, record["fields"])
         if "cause" in record:
             BaseException.__setattr__(error, "__cause__", self.error(record["cause"]))
         return error
+
+    def _instance(self, kind: type, args: tuple[object, ...], written: Record) -> tuple[BaseException, Record]:
+        """Also returns the fields that are read-only, which only a subclass can have."""
+        self._owners.append(error := _blank(kind, args))
+        fields = {name: self._value(each, f"{kind.__name__}.{name}") for name, each in written.items()}
+        self._owners.pop()
+        return error, _set_fields(error, fields)
 
     def _of_pydantic(self, title: str, lines: list[list[object]]) -> BaseException:
         core = importlib.import_module("pydantic_core")
@@ -210,6 +220,8 @@ class _Reader:
         match tag:
             case "error":
                 return self.error(content)
+            case "owner":
+                return self._owners[-1]
             case "dict":
                 return {self._value(key, path): self._value(each, path) for key, each in content}
             case "enum" if (kind := named_class(content[0])) and issubclass(kind, enum.Enum):
@@ -230,13 +242,17 @@ class _Reader:
         return read(content)
 
 
-def _instance(kind: type, args: tuple[object, ...], fields: Record) -> tuple[BaseException, Record]:
-    """Also returns the fields that are read-only, which only a subclass can have."""
+def _blank(kind: type, args: tuple[object, ...]) -> BaseException:
     base: Any = next(each for each in kind.__mro__ if isinstance(vars(each).get("__new__"), types.BuiltinFunctionType))
     # With arguments, OSError would choose a subclass.
     error: BaseException = base.__new__(kind, *(args if issubclass(kind, BaseExceptionGroup) else ()))
     BaseException.__setattr__(error, "args", args)
-    slots, fixed = dict(_slots_of(kind)), {}
+    return error
+
+
+def _set_fields(error: BaseException, fields: Record) -> Record:
+    """Returns those that are read-only."""
+    slots, fixed = dict(_slots_of(type(error))), {}
     for name, value in fields.items():
         if name not in slots:
             vars(error)[name] = value
@@ -245,7 +261,7 @@ def _instance(kind: type, args: tuple[object, ...], fields: Record) -> tuple[Bas
             slots[name].__set__(error, value)
         except AttributeError, TypeError:
             fixed[name] = value
-    return error, fixed
+    return fixed
 
 
 def _slots_of(kind: type) -> Iterator[tuple[str, Any]]:
