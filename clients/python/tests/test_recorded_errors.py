@@ -11,6 +11,7 @@ import urllib.error
 from datetime import UTC, datetime
 from decimal import Decimal
 from email.message import Message
+from ipaddress import ip_address
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -152,3 +153,11 @@ def test_an_error_that_lists_itself_keeps_that_list() -> None:
     inner.detail = [inner]
     made = again(Declined(code=1, detail={"card": inner})).detail["card"]
     assert (made.code, made.detail) == (2, [made])
+
+
+def test_a_placeholder_does_not_pass_for_the_text_of_its_object() -> None:
+    for detail in (ip_address("127.0.0.1"), "x" * 100_000):
+        with pytest.raises(slotcast.UnrecoverableError, match=r"Declined\.detail is not recorded"):
+            f"{again(Declined(code=1, detail=detail)).detail}"
+        assert str(again(ValueError(detail))).startswith(str(detail)[:9])
+    assert "not recorded" in str(again(Declined(code=1, detail=object())).detail)

@@ -46,8 +46,12 @@ _TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], object]]] = {
 class Unrecorded:
     """Stands for a field that was no plain data. It has the object's numbers and flags, and any other use fails."""
 
-    def __init__(self, path: str, numbers: dict[str, object]) -> None:
-        vars(self).update(numbers, _path=path)
+    def __init__(self, path: str, numbers: dict[str, object], has_text: bool = False) -> None:
+        vars(self).update(numbers, _path=path, _has_text=has_text)
+
+    def __str__(self) -> str:
+        """A handler may branch on an object's own text. Without one, it can only want to log the object."""
+        return self._refuse() if self._has_text else repr(self)
 
     def __repr__(self) -> str:
         return f"<{self._path}, which was not recorded>"
@@ -139,7 +143,7 @@ class _Writer:
         try:
             return self._value(value, outer)
         except _TooLarge:
-            return {"unrecorded": {}}
+            return _unrecorded(value, {})
         finally:
             self._room, self._owner = before
 
@@ -171,7 +175,8 @@ class _Writer:
             return {"dataclass": [name_of_class(kind), fields]}
         # The texts of an object such as a request may be secrets.
         attributes = itertools.islice(getattr(value, "__dict__", {}).items(), 64)
-        return {"unrecorded": {name: each for name, each in attributes if _is_public_number(name, each)}}
+        numbers = {name: each for name, each in attributes if _is_public_number(name, each)}
+        return _unrecorded(value, numbers)
 
 
 class _Reader:
@@ -234,12 +239,17 @@ class _Reader:
                 return made
             case "enum" | "dataclass":
                 return Unrecorded(path, {})
-            case "unrecorded":
-                return Unrecorded(path, {name: each for name, each in content.items() if _is_public_number(name, each)})
+            case "unrecorded" | "unrecorded_text":
+                numbers = {name: each for name, each in content.items() if _is_public_number(name, each)}
+                return Unrecorded(path, numbers, tag == "unrecorded_text")
         if tag in _COLLECTIONS:
             return _COLLECTIONS[tag](self._value(content, path))
         [read] = [read for kind, (_, read) in _TEXTS.items() if kind.__name__ == tag]
         return read(content)
+
+
+def _unrecorded(value: object, numbers: Record) -> Record:
+    return {"unrecorded" if type(value).__str__ is object.__str__ else "unrecorded_text": numbers}
 
 
 def _blank(kind: type, args: tuple[object, ...]) -> BaseException:
