@@ -161,3 +161,12 @@ def test_a_placeholder_does_not_pass_for_the_text_of_its_object() -> None:
             f"{again(Declined(code=1, detail=detail)).detail}"
         assert str(again(ValueError(detail))).startswith(str(detail)[:9])
     assert "not recorded" in str(again(Declined(code=1, detail=object())).detail)
+
+
+@pytest.mark.parametrize("name", ["late_shop.banks.north:Refused", "late_south:_Refused", "sqlite3:IntegrityError"])
+def test_a_new_process_finds_a_class_that_only_the_step_has_imported(tmp_path: Path, name: str) -> None:
+    (tmp_path / "late_shop/banks").mkdir(parents=True)
+    (tmp_path / "late_shop/banks/north.py").write_text("class Refused(Exception): pass")
+    (tmp_path / "late_south.py").write_text("class _Refused(Exception): pass")
+    program = f"from slotcast._classes import named_class; assert named_class({name!r})"
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)

@@ -108,16 +108,24 @@ def _held_by(value: object) -> Iterator[object]:
 def _defines(module: str, name: str) -> bool:
     """An import runs code, so only a module whose source shows such a class is imported."""
     parts, spec = module.split("."), None
-    if not all(map(str.isidentifier, parts)) or "__main__" in parts or not name[:1].isupper():
+    if not all(map(str.isidentifier, parts)) or "__main__" in parts or not name.lstrip("_")[:1].isupper():
         return False
     for count in range(1, len(parts) + 1):
         if spec and not spec.submodule_search_locations:
             return False
-        places, prefix = spec.submodule_search_locations if spec else None, ".".join(parts[:count])
-        if not (spec := next(filter(None, (each.find_spec(prefix, places) for each in sys.meta_path)), None)):
+        if not (spec := _spec_of(parts[:count], spec.submodule_search_locations if spec else None)):
             return False
     assert spec
+    if module in sys.stdlib_module_names and f"_{module}" in sys.stdlib_module_names:
+        return True  # a module such as sqlite3 has its classes in C
     if not isinstance(spec.loader, importlib.machinery.SourceFileLoader):
         return spec.origin == "built-in" or isinstance(spec.loader, importlib.machinery.ExtensionFileLoader)
     name = re.escape(name)
-    return bool(re.search(rf"\bclass {name}[(\[]|[\"']{name}[\"'],", spec.loader.get_source(module) or ""))
+    return bool(re.search(rf"\bclass {name}[(\[]|[\"']{name}[\"'],", spec.loader.get_source(spec.name) or ""))
+
+
+def _spec_of(parts: list[str], places: list[str] | None) -> importlib.machinery.ModuleSpec | None:
+    try:
+        return next(filter(None, (each.find_spec(".".join(parts), places) for each in sys.meta_path)), None)
+    except ModuleNotFoundError, KeyError:  # under its full name, a namespace package needs its parent imported
+        return importlib.machinery.PathFinder.find_spec(parts[-1], places)
