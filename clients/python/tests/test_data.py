@@ -78,3 +78,21 @@ def test_models_that_lose_nothing_pass() -> None:
     for data in (model(datetime, NOW), model(dict[int, set[int]], {1: {2}}), model(revealed, "abc")):
         assert data.model_validate_json(Format(data.model_validate, None).write_data(data)) == data
     assert Format(None, None).write_data(model(int, 7, serialization_alias="userId")) == b'{"userId":7}'
+
+
+class Form(dict[str, Any]):
+    """Like Django's QueryDict, it has a list for each key and shows the last value."""
+
+    def getlist(self, key: str) -> Any:
+        return self[key]
+
+    def items(self) -> Any:
+        return [(key, self[key][-1]) for key in self]
+
+
+def test_a_form_is_refused_only_if_it_would_lose_values() -> None:
+    assert Format(None, None).write_data(Form(tag=["a"])) == b'{"tag":"a"}'
+    form: Any = Form(tag=["a", "b"])
+    for data in (form, {"forms": [form]}, Money(form)):
+        with pytest.raises(ValueError, match="several values"):
+            Format(None, None).write_data(data)

@@ -1,6 +1,7 @@
 """JSON as the other clients read and write it. Python's own also has NaN and Infinity."""
 
 import json
+import marshal
 import math
 import re
 from typing import Any
@@ -14,6 +15,7 @@ _CONVERTED_KEY = re.compile(r'"(?:-?[0-9][-+.e0-9]*|true|false|null)":')
 def dump(data: object, what: str = "the data", bytes_max: float = math.inf) -> bytes:
     try:
         text = _ENCODER.encode(data)
+        _check_subclasses(data)
         if _CONVERTED_KEY.search(text):
             json.loads(text, object_pairs_hook=_check_keys)
     except (TypeError, ValueError, RecursionError) as error:
@@ -42,6 +44,14 @@ def load_or_none(data: bytes) -> Any:
         return load(data) if data else None
     except ValueError:
         return None
+
+
+def _check_subclasses(data: Any) -> None:
+    """The encoder has no hook for a subclass of dict. marshal refuses subclasses, and is much faster than a walk."""
+    try:
+        marshal.dumps(data)
+    except ValueError:
+        _models.check_single_values(data)
 
 
 def _plain(value: object) -> object:

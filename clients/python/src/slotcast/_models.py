@@ -48,6 +48,21 @@ def check_all_written(value: object, fields: dict[str, Any]) -> None:
             raise ValueError(f"{kind.__name__}.{name} is no field of a dataclass, so it would not be stored")
 
 
+def check_single_values(data: object) -> None:
+    """The forms of Django and Werkzeug are dictionaries whose `items` has only one of the values of a key."""
+    unseen: list[Any] = [data]
+    while unseen:
+        if isinstance(value := unseen.pop(), dict):
+            getlist = getattr(type(value), "getlist", None)
+            if getlist and any(len(getlist(value, key)) > 1 for key in value):
+                raise ValueError(f"a {type(value).__name__} has several values for a key, and only one would be stored")
+            unseen += value.values()
+        elif isinstance(value, list | tuple):
+            unseen += value
+        elif not isinstance(value, str | int | float | None) and not is_model(value):
+            unseen += (fields_of(value) or {}).values()
+
+
 def check_unchanged(given: object, read: object, path: str = "data", in_model: bool = False) -> None:
     """A validator may make anything of the data. But if it makes the given model again, that must be equal."""
     with contextlib.suppress(TypeError, ValueError):  # arrays have no truth
