@@ -96,3 +96,13 @@ def test_a_form_is_refused_only_if_it_would_lose_values() -> None:
     for data in (form, {"forms": [form]}, Money(form)):
         with pytest.raises(ValueError, match="several values"):
             Format(None, None).write_data(data)
+
+
+def test_a_subclass_is_refused_only_if_its_field_would_drop_its_own_fields() -> None:
+    pet = pydantic.create_model("Pet", name=(str, "Rex"))
+    dog = pydantic.create_model("Dog", __base__=pet, breed=(str, "pug"))
+    with pytest.raises(ValueError, match=r"Model\.x\.0\.breed would not be stored"):
+        Format(None, None).write_data(model(list[pet], [dog()]))  # type: ignore[valid-type]
+    for kind in (dog, Any, pydantic.SerializeAsAny[pet]):
+        assert Format(None, None).write_data(model(kind, dog())) == b'{"x":{"name":"Rex","breed":"pug"}}'
+    assert Format(None, None).write_data(model(pet, dog(), exclude=True)) == b"{}"

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import functools
+import inspect
 import json
 import math
 from collections import deque
@@ -20,9 +21,10 @@ def dump(model: Any) -> object:
     """Refuses the values for which pydantic writes a placeholder."""
     plain = model.model_dump(mode="json", by_alias=True)
     unseen: list[tuple[str, Any]] = [(type(model).__name__, model)]
-    seen = {id(model)}
+    seen, has_subclass = {id(model)}, False
     while unseen:
         path, value = unseen.pop()
+        has_subclass = has_subclass or (value is not model and _extends_a_model(value))
         if is_model(value) and getattr(value, "__pydantic_private__", None) and value.model_dump(mode="json") == {}:
             raise ValueError(f"{path} has only private attributes, which would not be stored")
         is_secret = hasattr(value, "get_secret_value") and value.get_secret_value()
@@ -34,7 +36,26 @@ def dump(model: Any) -> object:
             if not isinstance(part, str | int | None) and id(part) not in seen:
                 seen.add(id(part))
                 unseen.append((f"{path}.{name}", part))
+    if has_subclass and "polymorphic_serialization" in inspect.signature(model.model_dump).parameters:
+        whole = model.model_dump(mode="json", by_alias=True, polymorphic_serialization=True)
+        _check_same_keys(whole, plain, type(model).__name__)
     return plain
+
+
+def _extends_a_model(value: object) -> bool:
+    return is_model(value) and sum(hasattr(base, "model_dump") for base in type(value).__mro__) > 2  # with BaseModel
+
+
+def _check_same_keys(whole: object, plain: object, path: str) -> None:
+    """Pydantic writes only the fields of the class that a field declares, even if its value is of a subclass."""
+    if isinstance(whole, dict) and isinstance(plain, dict):
+        for name, part in whole.items():
+            if name not in plain:
+                raise ValueError(f"{path}.{name} would not be stored, since its field declares a base class without it")
+            _check_same_keys(part, plain[name], f"{path}.{name}")
+    elif isinstance(whole, list) and isinstance(plain, list):
+        for index, (part, written) in enumerate(zip(whole, plain, strict=False)):
+            _check_same_keys(part, written, f"{path}.{index}")
 
 
 def check_all_written(value: object, fields: dict[str, Any]) -> None:
