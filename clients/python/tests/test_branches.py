@@ -481,3 +481,26 @@ def test_a_late_error_of_a_branch_beside_a_wait_fails_the_attempt(runner: Runner
 
     with pytest.raises(slotcast.JobError, match="nobody can approve"):
         runner.run(handle)
+
+
+@pytest.mark.parametrize("way", ["task", "body"])
+def test_a_step_that_a_group_has_cancelled_for_an_error_outside_of_steps_runs_again(
+    runner: Runner, effects: Effects, way: str
+) -> None:
+    async def check() -> None:
+        while "flight" not in effects:
+            await asyncio.sleep(0.01)
+        effects.of("check", fails=1)()
+
+    async def handle(job: aio.Job[None]) -> object:
+        try:
+            async with asyncio.TaskGroup() as group:
+                flight = group.create_task(job.step("flight", effects.slow("flight", 60)))
+                await (group.create_task(check()) if way == "task" else check())
+        except* LookupError:
+            await job.step("undo", effects.of("undo"))
+            raise
+        return flight.result()
+
+    assert runner.run(handle, attempts=2) == "flight"
+    assert [each for each in effects if each != "check"] == ["flight", "undo", "flight"]

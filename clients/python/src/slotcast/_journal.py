@@ -59,6 +59,8 @@ class Call:
     interruption: BaseException | None = None
     """A call inside this step has parked or closed the journal, so what its function makes of that is not stored."""
     is_dropped: bool = False
+    group_errors: list[list[BaseException]] = field(default_factory=list)
+    """Those of each TaskGroup that has cancelled this step."""
 
     @property
     def name(self) -> str:
@@ -267,6 +269,8 @@ class Journal:
         self.errors.give(error, step.first, nested, new)
         if isinstance(cause := record.get("because"), str):
             self.errors.blame([step.name, *nested], cause)
+        for errors in step.group_errors:
+            self.errors.blame_group([step.name, *nested], errors)
 
     def note_end(self, step: Call) -> None:
         """The function of a step has ended. If the job parks already, its branch can only go on in another run."""

@@ -26,6 +26,7 @@ class StepErrors:
         self._never_stored: set[str] = set()
         self._given: dict[int, list[_Given]] = {}
         self._cancelled_by: dict[str, list[str]] = {}
+        self._cancelled_by_group: list[tuple[list[str], list[BaseException]]] = []
 
     def give(self, error: BaseException, call: CellRequest, nested: list[str], new: CaughtError | None = None) -> None:
         """`nested` names the calls inside this one that the error comes from."""
@@ -46,6 +47,11 @@ class StepErrors:
         """A TaskGroup cancels its other steps when one fails. They run again if that one does."""
         with self._lock:
             self._cancelled_by.setdefault(cause, []).extend(cancelled)
+
+    def blame_group(self, cancelled: list[str], errors: list[BaseException]) -> None:
+        """The same holds if the TaskGroup has failed outside of steps. It may still add to its `errors`."""
+        with self._lock:
+            self._cancelled_by_group.append((cancelled, errors))
 
     def drop_inside(self, step: CellRequest) -> None:
         """The end of a step stands for all that has happened inside it."""
@@ -69,20 +75,23 @@ class StepErrors:
                 self._pending.pop(each.name, None)
 
     def has_error_of_call(self, error: BaseException) -> bool:
-        return any(True for _ in self._walk(error, None))
+        return any(True for _ in self._walk(error, None, set()))
 
-    def recorded_in(self, errors: Iterable[BaseException], step: CellRequest | None = None) -> list[str]:
+    def recorded_in(self, errors: Sequence[BaseException], step: CellRequest | None = None) -> list[str]:
         """Names the calls, inside `step` if it is given, whose errors are among these and may be stored."""
-        names = [name for error in errors for name in self._walk(error, step)]
+        parts: set[int] = set()
+        names = [name for error in errors for name in self._walk(error, step, parts)]
         with self._lock:
             names += [other for name in names for other in self._cancelled_by.get(name, ())]
+            for cancelled, of_group in self._cancelled_by_group:
+                names += cancelled if not parts.isdisjoint(map(id, of_group)) else ()
             # An earlier run may have caught the error of children, although it is pending again.
             unstored = self._never_stored | {name for name, (caught, _) in self._pending.items() if caught.error}
         return [name for name in dict.fromkeys(names) if name not in unstored]
 
-    def _walk(self, error: BaseException, step: CellRequest | None) -> Iterator[str]:
+    def _walk(self, error: BaseException, step: CellRequest | None, seen: set[int]) -> Iterator[str]:
         """It follows explicit causes and groups. Several steps may raise one object, so the latest counts."""
-        found, seen = [error], set[int]()
+        found = [error]
         while found and len(seen) < _WALKED_MAX:
             if id(each := found.pop()) in seen:
                 continue

@@ -16,6 +16,7 @@ from ._generated.work_pb2 import CellAnswer
 from ._journal import Call, Journal, record_in
 from ._process import end_if_child
 from ._recorded_error import Record
+from ._task_groups import errors_of_failed_groups
 from ._turns import let_tasks_run
 from ._unseen import awaiting_all, quiet_if_parked
 
@@ -90,7 +91,7 @@ class _Step:
             await asyncio.wait([task])
         except asyncio.CancelledError as cancellation:
             if not journal.parked:
-                self._cancellation = cancellation
+                self._cancellation, self._call.group_errors = cancellation, errors_of_failed_groups()
                 self._notes = {"cancelled": _clock.now() - journal.began_at, "because": self._call.previous}
                 if self._is_cancellable:
                     task.cancel()

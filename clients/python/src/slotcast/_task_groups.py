@@ -44,6 +44,12 @@ class TaskGroups:
         return False
 
 
+def errors_of_failed_groups() -> list[list[BaseException]]:
+    """Returns the growing list of errors of each group that is cancelling the current task."""
+    groups: set[Any] = set(_groups_around())
+    return [group._errors for group in groups if group._aborting and group._errors is not None]
+
+
 def _groups_around() -> Iterator[asyncio.TaskGroup]:
     """Yields the groups that the current task has entered, and those that it belongs to."""
     task = asyncio.current_task()
