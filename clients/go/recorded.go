@@ -99,7 +99,8 @@ func countErrors(err error) (count int) {
 type recordedError struct {
 	made        error
 	message     string
-	isInspected atomic.Bool // by errors.Is or errors.As
+	isInspected atomic.Bool           // by errors.Is or errors.As
+	sentinel    atomic.Pointer[error] // the one that errors.Is has found it to be
 }
 
 // revived returns the error itself if that is as good as the first one. A pointer is not, since it may be a sentinel.
@@ -128,7 +129,21 @@ func (e *recordedError) As(any) bool {
 // Is knows a sentinel by its type and its content, since its address differs between programs.
 func (e *recordedError) Is(target error) bool {
 	e.isInspected.Store(true)
+	if isAlike(e.made, original(target)) {
+		e.sentinel.Store(&target)
+		return true
+	}
 	return find(e.made, func(each error) bool { return isAlike(each, original(target)) }) != nil
+}
+
+// standsFor also knows what errors.As and errors.Is have found in a stand-in, which was the error itself the first time.
+func standsFor(thrown, err error) bool {
+	if standIn, ok := err.(*recordedError); ok {
+		if sentinel := standIn.sentinel.Load(); isSame(thrown, standIn.made) || sentinel != nil && isSame(thrown, *sentinel) {
+			return true
+		}
+	}
+	return isSame(thrown, err)
 }
 
 func isAlike(a, b error) bool {

@@ -65,7 +65,7 @@ func (all stepErrors) foundIn(err error) (found stepErrors) {
 		_, isPanic := each.(*PanicError)
 		isFound = false
 		for _, candidate := range slices.Backward(all) {
-			if !slices.Contains(found, candidate) && (isSame(each, candidate.err) || isPanic && candidate.IsPanic) {
+			if !slices.Contains(found, candidate) && (standsFor(each, candidate.err) || isPanic && candidate.IsPanic) {
 				found, isFound = append(found, candidate), true
 				break
 			}

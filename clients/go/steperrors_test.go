@@ -286,3 +286,22 @@ func TestAHandlerThatOutlastsALosingWaitGetsAnotherRun(t *testing.T) {
 		equal(t, p.nextFrame().Late[0].After.AsDuration() > time.Minute, true)
 	})
 }
+
+func TestARecordedErrorIsForgottenIfTheHandlerReturnsWhatIsOrAsHasFound(t *testing.T) {
+	for _, pick := range []func(error) error{
+		func(err error) error { card, _ := errors.AsType[*cardError](err); return card },
+		func(err error) error { return map[bool]error{true: errStolen}[errors.Is(err, errStolen)] },
+	} {
+		cells := map[string]*pb.CellAnswer{}
+		handle := func(ctx context.Context, job Job[int]) error {
+			picked := pick(job.Step(ctx, "card", failing(errStolen)))
+			if err := job.Sleep(ctx, "nap", time.Hour); err != nil {
+				return err
+			}
+			return fmt.Errorf("giving up: %w", picked)
+		}
+		serve(t, cells, handle)
+		cells["nap"] = isEmpty
+		equal(t, serve(t, cells, handle).Rethrown, []string{"card"})
+	}
+}
