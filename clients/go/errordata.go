@@ -169,7 +169,7 @@ func readBoxed(v reflect.Value, box map[string]any) {
 	}
 	made := reflect.New(t).Elem()
 	// Any other cause keeps its type, since the methods of the error around it may assert that.
-	if readData(made, box["value"]); plainErrorType.MatchString(t.String()) && v.Type() == errorType {
+	if readData(made, box["value"]); plainErrorType.MatchString(t.String()) && errorType.Implements(v.Type()) {
 		made = reflect.ValueOf(revived(made.Interface().(error), message))
 	}
 	v.Set(made)

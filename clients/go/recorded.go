@@ -103,7 +103,7 @@ type recordedError struct {
 	sentinel    atomic.Pointer[error] // the one that errors.Is has found it to be
 }
 
-// revived returns the error itself if that is as good as the first one. A pointer is not, since it may be a sentinel.
+// revived returns the error itself if that is as good as the first one. One with an address is not, since it may be a sentinel.
 func revived(made error, message string) error {
 	standIn := &recordedError{made: made, message: message}
 	for _, sentinel := range knownSentinels {
@@ -111,10 +111,27 @@ func revived(made error, message string) error {
 			return sentinel
 		}
 	}
-	if reflect.TypeOf(made).Kind() != reflect.Pointer && wrappedBy(made) == nil && format("%v", made) == message {
+	if !hasAddress(reflect.TypeOf(made)) && wrappedBy(made) == nil && format("%v", made) == message {
 		return made
 	}
 	return standIn
+}
+
+// hasAddress tells whether == may compare an address in a value of this type.
+func hasAddress(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if t.Comparable() && hasAddress(field.Type) {
+				return true
+			}
+		}
+	case reflect.Array:
+		return hasAddress(t.Elem())
+	case reflect.Pointer, reflect.Interface, reflect.Chan:
+		return true
+	}
+	return false
 }
 
 func (e *recordedError) Error() string { return e.message }

@@ -126,3 +126,10 @@ func TestARecordThatCannotBeMadeAgainIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestARecordedSentinelIsKnownAlsoAsAValueOrInAPanic(t *testing.T) {
+	type marked struct{ error }
+	is(t, again(t, marked{errOutage}), marked{errOutage})
+	panicked, _ := errors.AsType[*PanicError](again(t, &PanicError{Value: errOutage}))
+	is(t, panicked.Value.(error), errOutage)
+}
