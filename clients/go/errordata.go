@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -56,8 +55,8 @@ func (w *errorWriter) write(v reflect.Value, depth int) any {
 		return v.Int()
 	case v.CanUint():
 		return v.Uint()
-	case v.CanFloat() && !math.IsInf(v.Float(), 0) && !math.IsNaN(v.Float()):
-		return v.Float()
+	case v.CanFloat():
+		return strconv.FormatFloat(v.Float(), 'g', -1, 64) // JSON has no NaN and no infinity
 	case kind == reflect.String:
 		return w.cut(v.String())
 	case kind == reflect.Interface:
@@ -125,7 +124,7 @@ func readData(v reflect.Value, data any) {
 	case v.CanUint():
 		v.SetUint(must(strconv.ParseUint(data.(json.Number).String(), 10, 64)))
 	case v.CanFloat():
-		v.SetFloat(must(data.(json.Number).Float64()))
+		v.SetFloat(must(strconv.ParseFloat(data.(string), 64)))
 	case kind == reflect.String:
 		v.SetString(data.(string))
 	case kind == reflect.Interface:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -132,4 +133,15 @@ func TestARecordedSentinelIsKnownAlsoAsAValueOrInAPanic(t *testing.T) {
 	is(t, again(t, marked{errOutage}), marked{errOutage})
 	panicked, _ := errors.AsType[*PanicError](again(t, &PanicError{Value: errOutage}))
 	is(t, panicked.Value.(error), errOutage)
+}
+
+type badReading struct{ Value float64 }
+
+func (badReading) Error() string { return "bad reading" }
+
+func TestARecordedErrorKeepsAFloatThatJSONLacks(t *testing.T) {
+	for _, value := range []float64{math.NaN(), math.Inf(1), math.Inf(-1)} {
+		made, _ := errors.AsType[badReading](again(t, badReading{value}))
+		equal(t, fmt.Sprint(made.Value), fmt.Sprint(value))
+	}
 }

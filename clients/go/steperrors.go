@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"slotcast/internal/pb"
 )
@@ -104,8 +105,11 @@ func (all stepErrors) filter(keeps func(*stepError) bool) stepErrors {
 	return slices.DeleteFunc(slices.Clone(all), func(each *stepError) bool { return !keeps(each) })
 }
 
-// isSame also takes errors that == would panic at.
+// isSame also takes errors that == would panic at, and those that do not equal themselves because of a NaN or a function.
 func isSame(a, b error) bool {
+	if *(*[2]unsafe.Pointer)(unsafe.Pointer(&a)) == *(*[2]unsafe.Pointer)(unsafe.Pointer(&b)) {
+		return true
+	}
 	if reflect.TypeOf(a) != reflect.TypeOf(b) || a != nil && !reflect.ValueOf(a).Comparable() {
 		return reflect.DeepEqual(a, b)
 	}

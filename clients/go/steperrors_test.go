@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -304,4 +305,13 @@ func TestARecordedErrorIsForgottenIfTheHandlerReturnsWhatIsOrAsHasFound(t *testi
 		cells["nap"] = isEmpty
 		equal(t, serve(t, cells, handle).Rethrown, []string{"card"})
 	}
+}
+
+func TestAnErrorThatDoesNotEqualItselfIsForgottenToo(t *testing.T) {
+	outcome := serve(t, map[string]*pb.CellAnswer{}, func(ctx context.Context, job Job[int]) error {
+		err := job.Step(ctx, "read", failing(badReading{math.NaN()}))
+		job.Step(ctx, "undo", failing(nil))
+		return err
+	})
+	equal(t, outcome.Rethrown, []string{"read"})
 }
