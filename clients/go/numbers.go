@@ -47,6 +47,7 @@ func unmarshalExactly(text []byte, pointer any) error {
 type numberFixer struct {
 	text    []byte
 	rounded map[float64]json.Number // the integers of the text that a float64 changes; made at the first need
+	exact   map[float64]int         // how many other numbers of the text give each large float, less those found
 }
 
 func (f *numberFixer) fix(v reflect.Value, depth int) (err error) {
@@ -56,7 +57,10 @@ func (f *numberFixer) fix(v reflect.Value, depth int) (err error) {
 	switch v.Kind() {
 	case reflect.Float64:
 		if x := v.Float(); (x >= exactIntegerMax || x <= -exactIntegerMax) && f.roundedTo(x) != "" {
-			return fmt.Errorf("a float64 cannot hold %s", f.roundedTo(x))
+			// That integer may have gone into an int64, beside a float of nearly its value.
+			if f.exact[x]--; f.exact[x] < 0 {
+				return fmt.Errorf("a float64 cannot hold %s", f.roundedTo(x))
+			}
 		}
 	case reflect.Interface:
 		if v.IsNil() || v.Elem().Type() != reflect.TypeFor[json.Number]() || v.NumMethod() > 0 || !v.CanSet() {
@@ -91,13 +95,17 @@ func (f *numberFixer) fix(v reflect.Value, depth int) (err error) {
 
 func (f *numberFixer) roundedTo(x float64) json.Number {
 	if f.rounded == nil {
-		f.rounded = map[float64]json.Number{}
+		f.rounded, f.exact = map[float64]json.Number{}, map[float64]int{}
 		decoder := json.NewDecoder(bytes.NewReader(f.text))
 		decoder.UseNumber()
 		for token, err := decoder.Token(); err == nil; token, err = decoder.Token() {
-			if number, ok := token.(json.Number); ok && isRounded(number) {
-				nearest, _ := number.Float64()
+			number, _ := token.(json.Number)
+			if nearest, _ := number.Float64(); nearest > -exactIntegerMax && nearest < exactIntegerMax {
+				continue
+			} else if isRounded(number) {
 				f.rounded[nearest] = number
+			} else {
+				f.exact[nearest]++
 			}
 		}
 	}

@@ -42,3 +42,17 @@ func TestAFloatRefusesAnIntegerThatItWouldRound(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestAFloatIsNotRefusedForAnIntegerBesideIt(t *testing.T) {
+	type ranked struct {
+		Nanos int64
+		Score float64
+	}
+	var got ranked
+	want := ranked{1700000000123456789, 1700000000123456789}
+	check(t, unmarshal(must(marshal(want)), &got))
+	equal(t, got, want)
+	if unmarshal([]byte(`[9007199254740992,9007199254740993]`), new([]float64)) == nil {
+		t.Fatal("the second float is rounded")
+	}
+}
