@@ -13,11 +13,13 @@ import java.io.ObjectOutputStream;
 import java.io.ObjectStreamClass;
 import java.io.Serializable;
 import java.lang.reflect.Array;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,7 +38,9 @@ final class ErrorStream {
   static byte @Nullable [] write(Throwable error, @Nullable ClassLoader loader, int bytesMax) {
     for (int sizeMax : SIZES_MAX) {
       var bytes = new ByteArrayOutputStream();
-      try (var output = new Output(bytes, bytesMax, sizeMax)) {
+      int fieldBytesMax = sizeMax == SIZES_MAX[SIZES_MAX.length - 1] ? bytesMax / 4 : bytesMax;
+      Predicate<Object> fits = value -> sizeMax == SIZES_MAX[0] || fitsAlone(value, loader, fieldBytesMax, sizeMax);
+      try (var output = new Output(bytes, bytesMax, sizeMax, fits)) {
         output.writeObject(error);
         output.flush();
         if (bytes.size() > bytesMax) continue;
@@ -52,6 +56,24 @@ final class ErrorStream {
     return null;
   }
 
+  /** An immutable collection hides its size behind a proxy, and cannot be read with null in place of an item. */
+  private static boolean fitsAlone(Object value, @Nullable ClassLoader loader, int bytesMax, int sizeMax) {
+    // Causes and suppressed errors decide what becomes of the job, so they are never left out.
+    if (value instanceof Throwable || value instanceof ArrayList<?> items && !items.isEmpty()
+        && items.stream().allMatch(Throwable.class::isInstance)) {
+      return true;
+    }
+    var bytes = new ByteArrayOutputStream();
+    try (var output = new Output(bytes, bytesMax, sizeMax, _ -> true)) {
+      output.writeObject(value);
+      output.flush();
+      new Input(bytes.toByteArray(), loader).readObject();
+      return bytes.size() <= bytesMax;
+    } catch (Exception | LinkageError | StackOverflowError unfit) {
+      return false;
+    }
+  }
+
   static Throwable read(byte[] bytes, @Nullable ClassLoader loader) throws IOException, ClassNotFoundException {
     try (var input = new Input(bytes, loader)) {
       if (input.readObject() instanceof Throwable error) return error;
@@ -63,12 +85,14 @@ final class ErrorStream {
     private final ByteArrayOutputStream bytes;
     private final int bytesMax;
     private final int sizeMax;
+    private final Predicate<Object> fits;
 
-    Output(ByteArrayOutputStream bytes, int bytesMax, int sizeMax) throws IOException {
+    Output(ByteArrayOutputStream bytes, int bytesMax, int sizeMax, Predicate<Object> fits) throws IOException {
       super(bytes);
       this.bytes = bytes;
       this.bytesMax = bytesMax;
       this.sizeMax = sizeMax;
+      this.fits = fits;
       enableReplaceObject(true);
     }
 
@@ -80,7 +104,7 @@ final class ErrorStream {
         case StackTraceElement[] _ -> new StackTraceElement[0];
         case String text -> text.length() > sizeMax ? text.substring(0, sizeMax) : text;
         case ChildrenFailedException failed -> ErrorData.of(failed);
-        case Object large when sizeOf(large) > sizeMax -> null;
+        case Object large when sizeOf(large) > sizeMax || !fits.test(large) -> null;
         case Serializable plain when ErrorData.isPlain(plain.getClass()) -> plain;
         default -> sizeMax == SIZES_MAX[SIZES_MAX.length - 1] ? null : ErrorData.of(value);
       };

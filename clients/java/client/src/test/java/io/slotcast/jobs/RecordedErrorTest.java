@@ -23,15 +23,18 @@ import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
 import java.sql.SQLException;
 import java.sql.SQLIntegrityConstraintViolationException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class RecordedErrorTest {
@@ -103,6 +106,19 @@ class RecordedErrorTest {
       assertNull(made.detail);
     }
     assertEquals(1024, again(new IOException("x".repeat(1 << 20))).getMessage().length());
+  }
+
+  @Test
+  void aCollectionThatCannotBeStoredCostsOnlyItsField() {
+    List<String> ids = IntStream.range(0, 500).mapToObj(i -> "x".repeat(40) + i).toList();
+    for (Object detail : List.of(ids, new ArrayList<>(ids), List.of(Path.of("a")), Map.of("file", Path.of("a")))) {
+      var first = new Declined(51, detail);
+      first.addSuppressed(new Declined(7, List.of("small")));
+      Declined made = again(first);
+      assertEquals(51, made.code);
+      assertNull(made.detail);
+      assertEquals(List.of("small"), ((Declined) made.getSuppressed()[0]).detail);
+    }
   }
 
   @Test
