@@ -25,6 +25,7 @@ record ErrorData(String type, HashMap<String, @Nullable Object> fields) implemen
   private static final Pattern SCALAR = Pattern.compile("java\\.(lang\\.(String|Boolean|Character|Number|Byte|Short"
       + "|Integer|Long|Float|Double)|(math|time)\\.\\w+|net\\.URI|util\\.(UUID|Date|Locale|Currency))");
   private static final Pattern CONTAINER = Pattern.compile("java\\.util\\.CollSer|java\\.lang\\.StackTraceElement"
+      + "|java\\.lang\\.String\\$CaseInsensitiveComparator|java\\.util\\.Collections\\$ReverseComparator"
       + "|(com\\.fasterxml|tools)\\.jackson\\.databind\\.node\\.(?!POJO)\\w+");
   private static final Pattern SECRET =
       Pattern.compile("(?i)password|secret|token|credential|(api|access|private)_?key|authorization");

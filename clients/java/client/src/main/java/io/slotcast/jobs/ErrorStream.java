@@ -16,9 +16,12 @@ import java.lang.reflect.Array;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -105,9 +108,16 @@ final class ErrorStream {
         case String text -> text.length() > sizeMax ? text.substring(0, sizeMax) : text;
         case ChildrenFailedException failed -> ErrorData.of(failed);
         case Object large when sizeOf(large) > sizeMax || !fits.test(large) -> null;
+        case SortedMap<?, ?> map when !isKept(map.comparator()) -> null;
+        case SortedSet<?> set when !isKept(set.comparator()) -> null;
         case Serializable plain when ErrorData.isPlain(plain.getClass()) -> plain;
         default -> sizeMax == SIZES_MAX[SIZES_MAX.length - 1] ? null : ErrorData.of(value);
       };
+    }
+
+    /** Without its comparator, a sorted collection would not find its own keys. */
+    private static boolean isKept(@Nullable Comparator<?> order) {
+      return order == null || ErrorData.isPlain(order.getClass());
     }
 
     private static int sizeOf(Object value) {

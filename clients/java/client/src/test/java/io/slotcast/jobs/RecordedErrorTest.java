@@ -29,9 +29,11 @@ import java.sql.SQLIntegrityConstraintViolationException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
@@ -119,6 +121,19 @@ class RecordedErrorTest {
       assertNull(made.detail);
       assertEquals(List.of("small"), ((Declined) made.getSuppressed()[0]).detail);
     }
+  }
+
+  private static Object headersAgain(Comparator<String> order) {
+    var headers = new TreeMap<String, String>(order);
+    headers.putAll(Map.of("Retry-After", "5", "age", "1", "Vary", "*"));
+    return again(new Declined(429, headers)).detail;
+  }
+
+  @Test
+  void aSortedMapKeepsItsOrderOrIsLeftOut() {
+    assertEquals("5", ((Map<?, ?>) headersAgain(String.CASE_INSENSITIVE_ORDER)).get("retry-after"));
+    assertEquals("1", ((Map<?, ?>) headersAgain(Comparator.reverseOrder())).get("age"));
+    assertNull(headersAgain(Comparator.comparing(String::length)));
   }
 
   @Test
