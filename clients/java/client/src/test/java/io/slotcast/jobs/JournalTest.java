@@ -264,6 +264,19 @@ class JournalTest implements JobServiceGrpc.AsyncService, JobMiddleware {
   }
 
   @Test
+  void allOfThrowsARecordedErrorOnceTheWaitBeforeItIsOver() throws InterruptedException {
+    start(job -> CompletableFuture.allOf(
+        CompletableFuture.runAsync(() -> job.waitFor("approval"), THREADS),
+        CompletableFuture.runAsync(() -> job.step("ask", () -> {}), THREADS)));
+    var recorded = new RecordedError(new IllegalStateException("no mail"), List.of(), false).write(null);
+    for (CellRequest request : List.of(requests.take(), requests.take())) {
+      answer(request, request.getStep() ? CellAnswer.newBuilder().setThrown(recorded) : value("true"));
+    }
+    JobOutcome outcome = outcomes.take();
+    assertEquals(List.of("no mail", List.of("ask")), List.of(outcome.getFailed(), outcome.getRethrownList()));
+  }
+
+  @Test
   void anErrorThatCannotBeMadeAgainRejectsTheJobEvenIfItIsCaught() throws InterruptedException {
     start(job -> {
       assertThrows(UnrecoverableException.class, () -> job.step("a", () -> {}));
