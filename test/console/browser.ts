@@ -112,10 +112,11 @@ export async function figure(page: Page, label: string): Promise<string> {
 
 /** Presses a button that opens a dialog. */
 export async function press(within: Locator | Page, label: string): Promise<void> {
-  await within
-    .getByRole('button', { name: `${label}…`, exact: true })
-    .first()
-    .click()
+  const button = within.getByRole('button', { name: `${label}…`, exact: true }).first()
+  await button.waitFor()
+  // A part that is still loading could move the button away in the middle of the click.
+  await settles(() => button.page().locator('.loading').count(), 0)
+  await button.click()
 }
 
 /** Fills the open dialog in by labels, and presses its main button. */
