@@ -99,6 +99,7 @@ async function visitByGrpc(cluster: LocalCluster, name: string, number: number):
 test('no table of a node keeps growing while clients, users, workers and queues come and go', async () => {
   const flags = ['--import', join(import.meta.dirname, 'table-census.ts')]
   await LocalCluster.run({ flags, settings: PATIENT }, async cluster => {
+    await cluster.awaitHome()
     const visit = async (from: number, count: number): Promise<void> => {
       for (let number = from; number < from + count; number += 1)
         await Promise.all([
