@@ -100,6 +100,8 @@ async def test_the_version_is_asked_for_again_when_a_large_job_leaves_its_sessio
     async with fake_node() as one, fake_node() as two:
         # The question and the two jobs may reach the second node in any order.
         one.outcomes, two.outcomes, two.version = [None], [STORED, STORED, STORED], 16
+        # A late topology would bring the first node back into favour.
+        one.topology_delay = two.topology_delay = 9
         async with aio.connect(f"{one.address},{two.address}", lazy=True, deadline=2) as client:
             queue = client.queue("q")
             large = asyncio.ensure_future(queue.add("x" * 2**19, id="a"))
