@@ -11,6 +11,8 @@ import { KILLED, PAUSED } from './fault.ts'
 import { namesOfShards } from './names.ts'
 
 const ADD_EVERY_MS = 20
+/** The full load takes all of a slow machine, which leaves a restarted node no time to catch up. */
+const REPLAY_SLOWDOWN = 10
 /** An election and two heartbeats take less than 5 s. */
 const RECOVERY_MS_MAX = 30_000
 /** Longer than a lease, after which jobs that were in transit to a worker run again. */
@@ -19,6 +21,8 @@ const DRAIN_MS_MAX = 60_000
 /** Jobs on one queue of each shard. */
 export type Load = {
   readonly queues: readonly string[]
+  /** The pauses between adds last so many times as long. */
+  slowdown: number
   /** Adds no more. */
   stop(): void
   check(): Promise<void>
@@ -35,7 +39,10 @@ export async function plainJobs(cluster, admin, programs, prefix = 'shared'): Pr
   const added = new Map(queues.map(queue => [queue, new Map()]))
   const adds = []
   const errors = []
+  let ticks = 0
   const adding = setInterval(() => {
+    ticks += 1
+    if (ticks % load.slowdown !== 0) return
     for (const program of programs) {
       const number = adds.length
       const queue = queues[Math.floor(number / programs.length) % queues.length]
@@ -49,7 +56,8 @@ export async function plainJobs(cluster, admin, programs, prefix = 'shared'): Pr
     assert.deepEqual(errors, [])
     for (const queue of queues) await checkQueue(admin, programs, queue, added.get(queue))
   }
-  return { queues, stop: () => clearInterval(adding), check }
+  const load = { queues, slowdown: 1, stop: () => clearInterval(adding), check }
+  return load
 }
 
 /** Waits until each program has finished further jobs of each queue. */
@@ -74,7 +82,9 @@ export async function outlastFaults(cluster, admin, programs, kinds = [plainJobs
       await fault.strike(node)
       // After a failure, a node that stayed paused would keep the programs from ending.
       await goOn(programs, loads).finally(() => fault.heal(node))
+      for (const load of loads) load.slowdown = REPLAY_SLOWDOWN
       await awaitReplayed(cluster, node.number)
+      for (const load of loads) load.slowdown = 1
       await goOn(programs, loads)
     }
     for (const { queues } of loads) await moveSlot(cluster, admin, queues[0])

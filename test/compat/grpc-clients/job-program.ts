@@ -125,6 +125,8 @@ export class JobProgram {
   /** Resolves with its exit code, or the name of a signal. */
   readonly ended: Promise<number | string>
   readonly #child
+  /** The events by kind and queue, since dozens of waits poll them. */
+  readonly #lists = new Map()
   readonly #calls = new Map()
   readonly #listeners = new Set<(event) => void>()
   #errors = ''
@@ -140,6 +142,7 @@ export class JobProgram {
     createInterface(this.#child.stdout).on('line', line => {
       const event = { ...JSON.parse(line), at: performance.now() }
       this.events.push(event)
+      this.#listOf(event.event, event.queue).push(event)
       this.#calls.get(event.tag)?.(event)
       for (const listener of this.#listeners) listener(event)
     })
@@ -209,7 +212,11 @@ export class JobProgram {
   }
 
   told(event: string, queue?: string) {
-    return this.events.filter(each => each.event === event && each.queue === queue)
+    return [...this.#listOf(event, queue)]
+  }
+
+  #listOf(event: string, queue?: string) {
+    return this.#lists.getOrInsert(event, new Map()).getOrInsert(queue, [])
   }
 
   /** Waits for `count` such events. @returns all of them */
@@ -218,7 +225,7 @@ export class JobProgram {
       const [failure] = this.told('failed')
       if (failure !== undefined) throw new Error(`${this.name} failed: ${failure.text}`)
       if (this.#child.exitCode) throw new Error(`${this.name} ended: ${this.#errors}`)
-      return this.told(event, queue).length >= count
+      return this.#listOf(event, queue).length >= count
     }
     await until(holds, `${this.name}: ${count} times ${event} ${queue ?? ''}`, WAIT_MS_MAX, 20)
     return this.told(event, queue)

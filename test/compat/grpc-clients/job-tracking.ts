@@ -45,7 +45,11 @@ export async function trackedJobs(cluster, admin, programs): Promise<Load> {
   }
   const repeat = async (program, queue, turn) => {
     await sleep(turn * PAUSE_MS)
-    while (!isStopped) await Promise.all([addAndWait(program, queue), sleep(OPEN_MAX * PAUSE_MS)])
+    while (!isStopped) {
+      const since = performance.now()
+      await addAndWait(program, queue)
+      while (performance.now() - since < OPEN_MAX * PAUSE_MS * load.slowdown) await sleep(50)
+    }
   }
   const loops = programs.flatMap(program =>
     queues.flatMap(queue =>
@@ -54,8 +58,9 @@ export async function trackedJobs(cluster, admin, programs): Promise<Load> {
       ),
     ),
   )
-  return {
+  const load = {
     queues,
+    slowdown: 1,
     stop() {
       isStopped = true
     },
@@ -66,6 +71,7 @@ export async function trackedJobs(cluster, admin, programs): Promise<Load> {
         await checkQueue(admin, programs, queue, own)
     },
   }
+  return load
 }
 
 async function checkQueue(admin, programs, queue, jobs) {

@@ -28,15 +28,18 @@ const ON_PARTITIONS = onPartitions({
   ...{ ...SERVICE_CASES, ...WORKER_CASES, ...HISTORY_CASES },
 })
 const BLOCKING_ON_PARTITIONS = onPartitions(BLOCKING_CASES)
-/** The cases of one round run at the same time. */
+/** So many cases run at once if they mostly wait. */
+const WAITING_AT_ONCE = 25
+/** Each case that needs the CPU slows all others down, and their waits have limits. */
+const BUSY_AT_ONCE = 6
 const ROUNDS = [
-  CASES,
-  STATE_CASES,
-  { ...PARTITION_CASES, ...HISTORY_CASES },
-  { ...ID_CASES, ...SERVICE_CASES, ...WORKER_CASES },
-  ON_PARTITIONS,
-  BLOCKING_CASES,
-  ...(IS_FULL ? [BLOCKING_ON_PARTITIONS] : []),
+  [CASES, WAITING_AT_ONCE],
+  [STATE_CASES, WAITING_AT_ONCE],
+  [{ ...PARTITION_CASES, ...HISTORY_CASES }, BUSY_AT_ONCE],
+  [{ ...ID_CASES, ...SERVICE_CASES, ...WORKER_CASES }, WAITING_AT_ONCE],
+  [ON_PARTITIONS, 2 * BUSY_AT_ONCE],
+  [BLOCKING_CASES, WAITING_AT_ONCE],
+  ...(IS_FULL ? [[BLOCKING_ON_PARTITIONS, WAITING_AT_ONCE]] : []),
 ]
 /** These cases ask mostly the broker. The default run gives each to the first program, and to one more in turn. */
 const IN_TURN = { ...STATE_CASES, ...PARTITION_CASES, ...ID_CASES }
@@ -52,8 +55,7 @@ const CERTIFICATES = await makeCertificates()
 // The programs read them.
 Object.assign(process.env, { SLOTCAST_CACERT: CERTIFICATES.ca }, LOGIN)
 
-// All cases of all languages at once would starve the nodes of a small machine.
-test('queues and workers', { timeout: 600_000, concurrency: 25 }, async t => {
+test('queues and workers', { timeout: 600_000, concurrency: true }, async t => {
   const commands = chosenLanguages(t).flatMap(({ jobCommands }) =>
     Object.entries(jobCommands?.() ?? {}),
   )
@@ -79,20 +81,24 @@ test('queues and workers', { timeout: 600_000, concurrency: 25 }, async t => {
         ]
         const own = all.map((_, i) => spares.map(round => round[i]))
         const another = i => own[i].pop() ?? start(commands[i])
-        const runAll = (cases, round, programs) => {
-          const runs = Object.entries(cases).flatMap(([title, run], number) =>
-            programs.map(
-              (program, i) =>
-                runsIn(title, number, i, programs.length) &&
-                t.test(`${program.name}: ${title}`, () => {
-                  const queue = `${program.name}-${round}-${number}`
-                  return run({ program, all, admin, queue, another: () => another(i) })
-                }),
-            ),
-          )
-          return Promise.all(runs)
+        const runAll = async (cases, round, programs, atOnce = WAITING_AT_ONCE) => {
+          const runs = Object.entries(cases)
+            .flatMap(([title, run], number) =>
+              programs.flatMap((program, i) => {
+                const queue = `${program.name}-${round}-${number}`
+                const scene = { program, all, admin, queue, another: () => another(i) }
+                const begin = () => t.test(`${program.name}: ${title}`, () => run(scene))
+                return runsIn(title, number, i, programs.length) ? [begin] : []
+              }),
+            )
+            .values()
+          const takeNext = async () => {
+            for (const begin of runs) await begin()
+          }
+          await Promise.all(Array.from({ length: atOnce }, takeNext))
         }
-        for (const [round, cases] of ROUNDS.entries()) await runAll(cases, round, all)
+        for (const [round, [cases, atOnce]] of ROUNDS.entries())
+          await runAll(cases, round, all, atOnce)
         const limited = await Promise.all(
           commands.map(async command => start(command, await loginWithQuota(cluster, command[0]))),
         )
