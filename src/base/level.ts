@@ -108,6 +108,8 @@ export const JOB_KEYS_LEVEL: Level = 17
 export const OWN_KEYS_LEVEL: Level = 17
 /** From this level on partitions, `keepFinished` and removals destroy no more than they say (machine/stream/jobs). */
 export const KEEPING_LEVEL: Level = 17
+/** From this level on claims and `ACKED` know which entries are gone, and an exact trim goes past a block that stays. */
+export const GONE_ENTRIES_LEVEL: Level = 17
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

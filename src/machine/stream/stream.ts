@@ -494,8 +494,9 @@ export class Stream implements Value {
     approximate: boolean,
     limit: number,
     policy: 'drop' | 'acked',
+    endsEarly = false,
   ): number {
-    const trimming = new Trimming(this.runs, { max, minId, approximate, limit })
+    const trimming = new Trimming(this.runs, { max, minId, approximate, limit, endsEarly })
     const removed = trimming.runByReferences(this.groups, policy)
     this.#length -= removed
     if (removed > 0) this.#cursor?.close()

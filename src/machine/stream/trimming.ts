@@ -16,6 +16,8 @@ export type TrimBounds = {
   readonly approximate: boolean
   /** Stops before it removes more than this many; 0: no limit. */
   readonly limit: number
+  /** Ends at the first block that the excess does not cover, even if references keep its entries. Old levels do. */
+  readonly endsEarly?: boolean
 }
 
 export class Trimming {
@@ -115,6 +117,7 @@ export class Trimming {
   /** Adds what stays of `block` to `kept`. @returns whether later blocks may lose entries too */
   #sift(block: Block, { references }: Groups, policy: 'drop' | 'acked', kept: Block[]): boolean {
     const isWhole = this.#takesAll(block.count, block.last)
+    const goesOn = isWhole || !this.#bounds.endsEarly
     const mayLose =
       this.#isExcess(block.first) &&
       this.#allows(block.count) &&
@@ -122,7 +125,7 @@ export class Trimming {
       !(policy === 'acked' && references.isAhead(block.first))
     if (!mayLose || (policy === 'acked' && references.holdsAll(block, () => idsOf(block)))) {
       kept.push(block)
-      return mayLose && isWhole
+      return mayLose && goesOn
     }
     const spans: number[] = []
     const cursor = new BlockCursor()
@@ -136,7 +139,7 @@ export class Trimming {
     }
     if (spans.length === 0) kept.push(block)
     else if (spans.length < block.count * 2) kept.push(withoutEntries(block, spans))
-    return isWhole
+    return goesOn
   }
 }
 

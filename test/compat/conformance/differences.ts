@@ -145,5 +145,11 @@ export type RecordedDifference = {
   readonly reason: string
 }
 
-/** The recordings of a newest Redis. Of streams, ours answers everything there as Redis does. */
-export const recorded: readonly RecordedDifference[] = []
+/** The recordings of a newest Redis. */
+export const recorded: readonly RecordedDifference[] = [
+  {
+    group: 'xdelex xackdel',
+    command: 'XDELEX s ACKED IDS 2 1-1 9-9',
+    reason: 'since the recording, Redis answers -1 for an entry that does not exist',
+  },
+]

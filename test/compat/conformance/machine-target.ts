@@ -5,6 +5,7 @@
 // again when a key they wait for was touched.
 
 import { Argv } from '../../../src/base/argv.ts'
+import { FIRST_LEVEL } from '../../../src/base/level.ts'
 import { AGAIN_MARK, PAYLOAD_HEADER_BYTES, writePayloadHeader } from '../../../src/base/payload.ts'
 import { Wait } from '../../../src/base/wait.ts'
 import { type CommandSpec, isError } from '../../../src/machine/command.ts'
@@ -34,6 +35,7 @@ type Waiter = {
 export class MachineTarget implements Target {
   readonly machine = new Machine()
   now = BEGIN
+  level = FIRST_LEVEL
   readonly #protocol: Protocol
   readonly #replies = new Map<number, Wire[]>()
   #waiters: Waiter[] = []
@@ -62,7 +64,7 @@ export class MachineTarget implements Target {
   #apply(argv: Argv, again: boolean): Reply | Wait {
     const from = PAYLOAD_HEADER_BYTES + (again ? 1 : 0)
     const payload = Buffer.alloc(from + argv.end - argv.start, AGAIN_MARK)
-    writePayloadHeader(payload, this.now, 1)
+    writePayloadHeader(payload, this.now, 1, 0, this.level)
     argv.buffer.copy(payload, from, argv.start, argv.end)
     const outcomes: (Reply | Wait)[] = []
     this.#index += 1

@@ -118,7 +118,7 @@ export class ModelStream {
 
   deleteEx(policy: Policy, ids: readonly number[]): Plain {
     return ids.map(id => {
-      if (policy === 'ACKED' && this.#isReferenced(id)) return 2
+      if (policy === 'ACKED' && this.has(id) && this.#isReferenced(id)) return 2
       if (policy === 'DELREF') this.#dropReferences(id)
       return this.#remove(id) ? 1 : -1
     })
@@ -135,7 +135,7 @@ export class ModelStream {
   acknowledgeDelete(name: string, policy: Policy, ids: readonly number[]): Plain {
     return ids.map(id => {
       if (this.acknowledge(name, [id]) === 0) return -1
-      if (policy === 'ACKED' && this.#isReferenced(id)) return 2
+      if (policy === 'ACKED' && this.has(id) && this.#isReferenced(id)) return 2
       if (policy === 'DELREF') this.#dropReferences(id)
       this.#remove(id)
       return 1
@@ -191,11 +191,16 @@ export class ModelStream {
     const group = this.groups.get(name) as Group
     const out: Plain[] = []
     const due = group.pending.filter(
-      ({ id, time }) => minIdle !== null && (time === 0 || now - time >= minIdle) && this.has(id),
+      ({ time }) => minIdle !== null && (time === 0 || now - time >= minIdle),
     )
     // Of one moment the lower ID goes first, but what was given back waits in line.
     due.sort((a, b) => a.time - b.time || (a.time === 0 ? 0 : a.id - b.id))
-    for (const { id, time, count: before } of due.slice(0, count)) {
+    for (const { id, time, count: before } of due) {
+      if (out.length >= count) break
+      if (!this.has(id)) {
+        this.acknowledge(name, [id])
+        continue
+      }
       out.push([idText(id), this.#fieldsOf(id), now - time, before])
       this.#give(group, id, owner, now, Math.min(before + 1, Number(FATAL)))
     }

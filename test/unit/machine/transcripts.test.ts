@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { LEVELS } from '../../../src/base/level.ts'
 import { transcripts } from '../../compat/conformance/cases.ts'
 import { MachineTarget } from '../../compat/conformance/machine-target.ts'
 import { play } from '../../compat/conformance/target.ts'
@@ -10,7 +11,9 @@ for (const [file, cases] of transcripts())
   for (const each of cases) {
     const skip = each.server ? 'uses commands outside the state machine' : false
     test(`${file}: ${each.name}`, { skip }, async () => {
-      for (const protocol of [2, 3] as const)
-        assert.deepEqual(await play(new MachineTarget(protocol), each, protocol), [])
+      for (const protocol of [2, 3] as const) {
+        const target = Object.assign(new MachineTarget(protocol), { level: LEVELS.max })
+        assert.deepEqual(await play(target, each, protocol), [])
+      }
     })
   }

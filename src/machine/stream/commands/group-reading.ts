@@ -1,8 +1,11 @@
 // The ways in which XREADGROUP reads pending entries again: by claims, and as the consumer's history.
 
+import { GONE_ENTRIES_LEVEL } from '../../../base/level.ts'
 import type { ApplyContext } from '../../command.ts'
 import { array, integer, NULL_ARRAY, type Reply } from '../../replies/reply.ts'
 import type { Growth } from '../delivery/growth.ts'
+import { settle } from '../delivery/settle.ts'
+import { type DeliveryStep, ROW_WORK } from '../delivery/step.ts'
 import type { Consumer, Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
 import { moveJob } from '../jobs/transitions.ts'
@@ -32,7 +35,7 @@ export function claimReply(reply: Reply, idle: number, count: Half): Reply {
 }
 
 /**
- * What the visitor of `due` returns for a pending entry that is not in the stream.
+ * What the visitor of `due` returns below GONE_ENTRIES_LEVEL for a pending entry that is not in the stream.
  *
  * @returns null: it is gone for good; true: it may be added again, because XSETID has set the last ID back
  */
@@ -42,21 +45,31 @@ function passingOver(id: StreamId, stream: Stream): true | null {
 
 /**
  * Gives the consumer the pending entries that were idle for `minIdle` ms, oldest delivery first. Entries
- * that were deleted from the stream are skipped.
+ * that were deleted from the stream are dropped, as far as the budget of `step` goes.
  */
-export function claimIdle(reading: GroupRead, minIdle: number): Reply[] {
+export function claimIdle(step: DeliveryStep, reading: GroupRead, minIdle: number): Reply[] {
   const { stream, group, consumer, count, budget, at } = reading
   const found: Claimable[] = []
-  group.due(at.now - minIdle, stream.setBacks, id => {
+  const gone: StreamId[] = []
+  const drops = at.level >= GONE_ENTRIES_LEVEL
+  group.due(at.now - minIdle, drops ? null : stream.setBacks, id => {
     if (found.length >= count || budget.isSpent) return false
     const entry = stream.get(id)
-    if (entry === null) return passingOver(id, stream)
+    if (entry === null && !drops) return passingOver(id, stream)
+    if (entry === null) {
+      if (step.budget.isSpent) return false
+      step.budget.spend()
+      gone.push(id)
+      return true
+    }
     group.pending.seek(id)
     budget.add(id, entry.bounds, CLAIM_NUMBERS_BYTES)
     const idle = Math.max(0, at.now - group.timeHere())
     found.push({ entry, idle, count: group.pending.wide(PENDING_COUNT) })
     return true
   })
+  for (const id of gone) settle(step, group, id)
+  step.state.shared.strain += gone.length * ROW_WORK
   for (const { entry } of found) {
     group.pending.seek(entry.id)
     group.claim(entry.id, consumer, at.now, group.countHere())
@@ -69,14 +82,16 @@ export function claimIdle(reading: GroupRead, minIdle: number): Reply[] {
   )
 }
 
-/** When `claimIdle` will find an entry if nothing else changes; null: never. */
+/** When `claimIdle` will find or drop an entry if nothing else changes; null: never. */
 export function nextDue(
   { stream, group }: Pick<GroupRead, 'stream' | 'group'>,
   minIdle: number,
+  { level }: ApplyContext,
 ): number | null {
   let due: number | null = null
-  group.due(Number.POSITIVE_INFINITY, stream.setBacks, id => {
-    if (!stream.has(id)) return passingOver(id, stream)
+  const drops = level >= GONE_ENTRIES_LEVEL
+  group.due(Number.POSITIVE_INFINITY, drops ? null : stream.setBacks, id => {
+    if (!drops && !stream.has(id)) return passingOver(id, stream)
     group.pending.seek(id)
     due = group.timeHere() + minIdle
     return false

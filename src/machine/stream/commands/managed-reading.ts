@@ -102,7 +102,7 @@ export class ManagedRead {
     const { group: name, noAck, minIdle } = this.#options
     this.#begin(allowed)
     if (managed !== null) this.#deliverKnown(managed)
-    else if (minIdle !== null) this.#add(claimIdle(reading, minIdle))
+    else if (minIdle !== null) this.#add(claimIdle(this.#step, reading, minIdle))
     const known = this.entries.length
     const filter = new DeliveryFilter(this.#step, name, reading.group, noAck)
     const rest = { ...reading, count: this.#left }

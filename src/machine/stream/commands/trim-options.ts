@@ -1,6 +1,7 @@
 // The trimming options of XADD and XTRIM: MAXLEN, MINID, LIMIT and the reference policy (semantics.md 7.2).
 
 import type { Argv } from '../../../base/argv.ts'
+import { GONE_ENTRIES_LEVEL, type Level } from '../../../base/level.ts'
 import { clampToSafe, parseInteger } from '../../integers.ts'
 import { type ErrorReply, fail, invalidStreamId, notInteger } from '../../replies/reply.ts'
 import { foreseeTrim, foreseeTrimByReferences } from '../extents/look-ahead.ts'
@@ -153,14 +154,21 @@ export class Trim {
    * @param added        entries that the command has appended
    * @returns how many entries were removed
    */
-  apply(stream: Stream, blockEntries: number, added = 0): number {
+  apply(stream: Stream, level: Level, blockEntries: number, added = 0): number {
     if (this.strategy === 'none') return 0
     const limit = this.#limitOf(blockEntries, added)
     const { policy } = this
     const minId = this.strategy === 'minid' ? this.minId : null
     // Without groups there are no references, and whole blocks can be removed at once.
     return policy !== 'keep' && stream.groups.size > 0
-      ? stream.trimByReferences(this.maxLength, minId, this.approximate, limit, policy)
+      ? stream.trimByReferences(
+          this.maxLength,
+          minId,
+          this.approximate,
+          limit,
+          policy,
+          level < GONE_ENTRIES_LEVEL,
+        )
       : stream.trim(this.maxLength, minId, this.approximate, limit)
   }
 }

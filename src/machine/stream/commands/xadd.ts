@@ -324,7 +324,7 @@ export function finishAppends(
   at: ApplyContext,
   count = 1,
 ): void {
-  const trimmed = trim.apply(stream, state.shared.blockEntries, count)
+  const trimmed = trim.apply(stream, at.level, state.shared.blockEntries, count)
   state.touch(key)
   if (trimmed > 0) state.notify(EVENT.STREAM, 'xtrim', key)
   if (stream.delivery !== null) trimAndReschedule(stepOn(state, key, stream, at))

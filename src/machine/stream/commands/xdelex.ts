@@ -4,6 +4,7 @@
 // ID removes nothing.
 
 import type { Argv } from '../../../base/argv.ts'
+import { GONE_ENTRIES_LEVEL, type Level } from '../../../base/level.ts'
 import { type ApplyContext, isError } from '../../command.ts'
 import { asIs, command } from '../../commands/command-info.ts'
 import { parseInteger } from '../../integers.ts'
@@ -77,8 +78,9 @@ function allGone(count: number): Reply {
 }
 
 /** Removes an entry if the policy allows it. @returns its item of the reply */
-function remove(stream: Stream, id: StreamId, policy: RefPolicy): Reply {
-  if (policy === 'acked' && stream.groups.references.has(id)) return KEPT
+function remove(stream: Stream, id: StreamId, policy: RefPolicy, level: Level): Reply {
+  if (policy === 'acked' && stream.groups.references.has(id))
+    return level < GONE_ENTRIES_LEVEL || stream.has(id) ? KEPT : GONE
   if (policy === 'drop') stream.groups.references.drop(id)
   return stream.delete(id) ? ONE : GONE
 }
@@ -95,7 +97,7 @@ function applyXdelex(state: Keyspace, removal: Removal, at: ApplyContext): Reply
   if (ids === null) return invalidStreamId
   const before = stream.length
   const step = stepOn(state, removal.argv.latin1(1), stream, at)
-  const items = ids.map(id => remove(stream, id, removal.policy))
+  const items = ids.map(id => remove(stream, id, removal.policy, at.level))
   if (stream.length < before) noteDeleted(state, removal.argv.latin1(1))
   entriesRemoved(step)
   return array(items)
@@ -121,7 +123,7 @@ function applyXackdel(state: Keyspace, argv: Argv, at: ApplyContext): Reply {
   const items = ids.map(id => {
     if (!acknowledge(step, group, id)) return GONE
     // An acknowledged entry counts as removed even if the stream did not have it any more.
-    return remove(stream, id, removal.policy) === KEPT ? KEPT : ONE
+    return remove(stream, id, removal.policy, at.level) === KEPT ? KEPT : ONE
   })
   // For WATCH, acknowledging alone is no change.
   if (stream.length < before) noteDeleted(state, argv.latin1(1))

@@ -158,7 +158,10 @@ function read(
     return hasLinedUp && args.withLease && args.timeout === null ? array([]) : null
   }
   const { minIdle } = args
-  const claimed = minIdle === null ? NO_ENTRIES : claimIdle(reading, minIdle)
+  const claimed =
+    minIdle === null
+      ? NO_ENTRIES
+      : claimIdle(stepOn(state, source.key, stream, at), reading, minIdle)
   reading.count -= claimed.length
   const entries = deliverNew(reading, args.noAck, minIdle !== null)
   if (claimed.length + entries.length === 0) return null
@@ -183,7 +186,7 @@ function waitFor(
     const { group } = source
     const due =
       group.management === null
-        ? nextDue(source, minIdle)
+        ? nextDue(source, minIdle, at)
         : nextIdle(source, group.consumer(args.consumer), minIdle, at)
     spareIndex(state, group)
     if (due === null) source.group.isAwaited = true

@@ -34,7 +34,7 @@ export const xtrim = command('xtrim', {
   apply(state, args, at) {
     const stream = state.stream(args.key)
     if (!(stream instanceof Stream)) return stream ?? ZERO
-    const trim = (): number => args.trim.apply(stream, state.shared.blockEntries)
+    const trim = (): number => args.trim.apply(stream, at.level, state.shared.blockEntries)
     const removed =
       at.level < TENANTS_LEVEL ? trim() : trimNoting({ state, key: args.key, stream }, trim)
     if (removed > 0) {

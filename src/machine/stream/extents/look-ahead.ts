@@ -150,7 +150,7 @@ export function foreseeTrim(runs: Runs, { max, minId, approximate, limit }: Trim
 /** The blocks in which a trim by references has to look at single entries. */
 export function foreseeTrimByReferences(
   runs: Runs,
-  { max, minId, limit }: TrimBounds,
+  { max, minId, limit, approximate }: TrimBounds,
   groups: Groups,
   policy: 'drop' | 'acked',
 ): void {
@@ -176,7 +176,9 @@ export function foreseeTrimByReferences(
       if (isFree) continue
       run.table.foreseeBlock(run.extent, index, i, false)
       bytes += run.bytesAt(i)
-      if (!isWhole || bytes > BYTES_MAX) return
+      const mayKeep = policy === 'acked' && !approximate && minId === null
+      const goesOn = isWhole || (mayKeep && !sparesNone(groups, policy, first, last))
+      if (!goesOn || bytes > BYTES_MAX) return
       if (policy === 'acked' && groups.references.isAhead(first)) return
     }
   }

@@ -4,8 +4,8 @@
 // their last delivery, and by ID within a millisecond. The order is derived from the pending entries, so
 // snapshots leave it out.
 //
-// Only entries that are still in the stream can be claimed. The others are kept apart once a search has
-// found them, so that claims on a trimmed stream do not visit them each time.
+// Only entries that are still in the stream can be claimed. Below GONE_ENTRIES_LEVEL the others stay pending, and are
+// kept apart once a search has found them, so that claims on a trimmed stream do not visit them each time.
 //
 // In a managed group, entries that wait for their retry come between the two, by the end of their wait. All leases of a
 // group are equally long, so the order of delivery is also that of their ends. Such a group never calls `due`.
@@ -27,7 +27,7 @@ export class DeliveryOrder {
   /** Rows of entries that are gone from the stream; null: none is known. */
   #gone: Rows | null = null
   /** `Stream.setBacks` when they were found to be gone. */
-  #goneSince = 0
+  #goneSince: number | null = 0
 
   constructor(rows = new Rows(TIMED_WORDS, true)) {
     this.#rows = rows
@@ -76,10 +76,10 @@ export class DeliveryOrder {
    * Visits released entries and those delivered at `until` or before, in order. `visit` must not change
    * the group.
    *
-   * @param setBacks of the stream: if it has changed, entries that were gone may exist again
+   * @param setBacks of the stream: if it has changed, entries that were gone may exist again. Null: all are visited
    * @param visit    returns true to continue, false to stop, null if the entry is gone from the stream
    */
-  due(until: Ms, setBacks: number, visit: (id: StreamId) => boolean | null): void {
+  due(until: Ms, setBacks: number | null, visit: (id: StreamId) => boolean | null): void {
     if (this.#gone !== null && this.#goneSince !== setBacks) this.#recall(this.#gone)
     const rows = this.#rows
     rows.first()

@@ -526,7 +526,7 @@ export class Group implements Referring {
   }
 
   /** See `DeliveryOrder.due`. */
-  due(until: Ms, setBacks: number, visit: (id: StreamId) => boolean | null): void {
+  due(until: Ms, setBacks: number | null, visit: (id: StreamId) => boolean | null): void {
     this.#indexed().order.due(until, setBacks, visit)
   }
 

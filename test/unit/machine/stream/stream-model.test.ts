@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
+import { LEVELS } from '../../../../src/base/level.ts'
 import {
   idText,
   ModelStream,
@@ -333,7 +334,7 @@ function comparable(value: unknown): unknown {
 test('the state machine agrees with a simple model of streams', async () => {
   await fc.assert(
     fc.property(script, moves => {
-      const runner = new Runner()
+      const runner = new Runner(LEVELS.max)
       const world = new World()
       const scenario: string[] = []
       const ending = ENDING.map(step => ({ after: 1, step }))

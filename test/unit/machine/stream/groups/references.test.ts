@@ -89,7 +89,6 @@ function expected(stream: Stream, s: Scene): { live: number[]; pending: number[]
       const referenced = ms > lowest || pending.some(ids => ids.includes(ms))
       if (s.policy === 'drop' || !referenced) gone.add(ms)
     }
-    if (!whole) break
   }
   return {
     live: before.filter(ms => !gone.has(ms)),
