@@ -110,6 +110,8 @@ export const OWN_KEYS_LEVEL: Level = 17
 export const KEEPING_LEVEL: Level = 17
 /** From this level on claims and `ACKED` know which entries are gone, and an exact trim goes past a block that stays. */
 export const GONE_ENTRIES_LEVEL: Level = 17
+/** From this level on an ack whose result has no room is refused (machine/stream/jobs/result-room.ts). */
+export const KEPT_RESULTS_LEVEL: Level = 17
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -2,7 +2,7 @@
 // and no state may contradict what the handlers did. A further group, with other options, must get its jobs too.
 // Some workers stall past their leases, and their late outcomes must not end the attempts of others.
 
-import { BATCH_LEVEL, FENCE_LEVEL } from '../../src/base/level.ts'
+import { BATCH_LEVEL, FENCE_LEVEL, KEPT_RESULTS_LEVEL } from '../../src/base/level.ts'
 import { partitionKeysOf } from '../../src/base/partitions.ts'
 import { isError } from '../../src/machine/command.ts'
 import { tableKeyOf } from '../../src/machine/stream/jobs/table/table-key.ts'
@@ -43,6 +43,7 @@ export class JobServiceLoad {
   readonly #queues = ['urgent', 'mail']
   /** Every node fences acks from the start. */
   readonly #isFenced: boolean
+  readonly #keepsResults: boolean
   readonly #journals: JournalLoad
   #names = 0
   #isStopped = false
@@ -53,6 +54,7 @@ export class JobServiceLoad {
     this.#prng = prng
     this.#violations = violations
     this.#isFenced = cluster.map.level >= FENCE_LEVEL
+    this.#keepsResults = cluster.map.level >= KEPT_RESULTS_LEVEL
     const ask = this.#ask.bind(this)
     this.#journals = new JournalLoad(cluster, prng.fork('journals'), violations, ask)
   }
@@ -205,11 +207,11 @@ export class JobServiceLoad {
       const { state = 'unknown', result, error, worker } = found ?? {}
       job.hasEnded = ['done', 'dead', 'unknown'].includes(state)
       const isTrue = state === 'done' ? job.results.has(String(result)) : job.reasons.has(error)
-      // A full node ends a job without its result or reason.
+      // A full node ends a job without its reason, and at earlier versions also without its result.
       const isDropped =
         this.#cluster.knobs.memories !== undefined &&
         error === 'memory was full' &&
-        (state === 'dead' || (job.results.size > 0 && String(result) === ''))
+        (state === 'dead' || (!this.#keepsResults && job.results.size > 0 && String(result) === ''))
       if (job.hasEnded && !isTrue && !isDropped)
         this.#violations.push(`${id} is ${state}: ${result} ${error}`)
       const source = job.results.get(String(result))

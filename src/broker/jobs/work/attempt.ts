@@ -110,6 +110,8 @@ export class Attempt {
   renewedAt: Ms = Number.NEGATIVE_INFINITY
   /** False: the lease has ended or is being ended, so there is nothing to renew or to fail. */
   isLeased = true
+  /** Its handler has ended, but its result has found no room yet, so its lease is still renewed. */
+  awaitsRoom = false
   /** Its lease is known to have ended, so a lease with the same delivery count belongs to another attempt. */
   isLost = false
   /** `at` is monotonic. */
@@ -155,6 +157,7 @@ export class Attempt {
   noteLoss(): void {
     this.isLeased = false
     this.isLost = true
+    this.awaitsRoom = false
     this.progress = null
   }
 }

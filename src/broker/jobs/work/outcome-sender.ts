@@ -1,6 +1,7 @@
 // Takes the outcomes of a worker's jobs to one queue, and repeats them until they have arrived.
 
 import { FoldedIds, type IdSeries, idIn, SERIES_MIN, seriesOfOne } from '../../../base/id-series.ts'
+import type { Ms } from '../../../base/types.ts'
 import type { ErrorReply } from '../../../machine/replies/reply.ts'
 import { ATTEMPT_TEXT_MAX } from '../../../machine/stream/delivery/attempts.ts'
 import { BATCH_MAX } from '../../../machine/stream/journal/format.ts'
@@ -16,6 +17,7 @@ import {
 import type { Attempt } from './attempt.ts'
 import type { Outcome } from './frames.ts'
 import { BULK_JOBS, type QueueLink } from './link.ts'
+import type { Renewals } from './renewals.ts'
 
 /** Each nack has a reason of its own, and so takes a command. */
 const COMMANDS_MAX = 32
@@ -23,6 +25,8 @@ const ACKS_MAX = 1_000
 const ACK_BYTES_SOFT_MAX = 256 * 1024
 /** No lease has this delivery count, so an ack with it counts only while the job waits for its retry. */
 const NO_DELIVERY = '0'
+/** Results that have found no room are tried this often, or four times in a shorter lease. */
+const ROOM_EVERY_MS: Ms = 1_000
 const NO_ID = { ms: 0, seq: 0 }
 
 type Item = {
@@ -35,6 +39,10 @@ type Item = {
 
 export function isAck({ kind }: Outcome): boolean {
   return kind === 'done' || kind === 'doneWithoutResult'
+}
+
+function hasResult({ attempt, outcome }: Item): boolean {
+  return attempt.keepsResult && isAck(outcome)
 }
 
 function bytesOf({ outcome }: Item): number {
@@ -56,6 +64,20 @@ function inOrderOfIds(items: readonly Item[]): Item[] {
       a.id.ms - b.id.ms || a.id.seq - b.id.seq || a.item.attempt.serial - b.item.attempt.serial,
   )
   return keyed.map(({ item }) => item)
+}
+
+/** Removes as many of `acks` as fit into a command. */
+function takeAcks(acks: Item[]): Item[] {
+  let count = 0
+  let jobs = 0
+  let bytes = 0
+  for (const item of acks) {
+    if (jobs >= ACKS_MAX || bytes >= ACK_BYTES_SOFT_MAX) break
+    count += 1
+    jobs += item.count
+    bytes += bytesOf(item)
+  }
+  return inOrderOfIds(acks.splice(0, count))
 }
 
 /** The ID of job number `i` of `item`. */
@@ -81,7 +103,11 @@ export class OutcomeSender {
   count = 0
   bytes = 0
   readonly #link: QueueLink
+  readonly #renewals: Renewals
   #acks: Item[] = []
+  /** Acks with results that wait for room. Each try costs a log entry, so only one command of them is tried at a time. */
+  readonly #withoutRoom: Item[] = []
+  #isAwaitingRoom = false
   readonly #nacks: Item[] = []
   readonly #parks: Item[] = []
   /** An outcome ends the lease, after which no progress is stored. So these wait for their last progress. */
@@ -90,8 +116,9 @@ export class OutcomeSender {
   /** Large XACKs without a first reply. A read usually shares their log entry, and later acks wait for the next one. */
   #bulksInFlight = 0
 
-  constructor(link: QueueLink) {
+  constructor(link: QueueLink, renewals: Renewals) {
     this.#link = link
+    this.#renewals = renewals
   }
 
   /** @param settled is called once nothing more can be done about it */
@@ -104,6 +131,7 @@ export class OutcomeSender {
 
   #enqueue(item: Item): void {
     if (item.attempt.progress !== null) this.#behindProgress.push(item)
+    else if (hasResult(item) && this.#withoutRoom.length > 0) this.#withoutRoom.push(item)
     else if (isAck(item.outcome)) this.#acks.push(item)
     else (item.outcome.kind === 'parked' ? this.#parks : this.#nacks).push(item)
   }
@@ -116,7 +144,7 @@ export class OutcomeSender {
     while (this.#inFlight < COMMANDS_MAX) {
       const hasAcks = sendsAcks && this.#acks.length > 0
       if (!hasAcks && this.#nacks.length + this.#parks.length === 0) return
-      const items = hasAcks ? this.#takeAcks() : this.#takeOthers()
+      const items = hasAcks ? takeAcks(this.#acks) : this.#takeOthers()
       this.#inFlight += 1
       this.#send(items, hasAcks && jobsIn(items) >= BULK_JOBS)
     }
@@ -131,19 +159,6 @@ export class OutcomeSender {
     })
     const parks = this.#parks.splice(0, end < 0 ? this.#parks.length : end)
     return parks.length > 0 ? parks : this.#nacks.splice(0, 1)
-  }
-
-  #takeAcks(): Item[] {
-    let count = 0
-    let jobs = 0
-    let bytes = 0
-    for (const item of this.#acks) {
-      if (jobs >= ACKS_MAX || bytes >= ACK_BYTES_SOFT_MAX) break
-      count += 1
-      jobs += item.count
-      bytes += bytesOf(item)
-    }
-    return inOrderOfIds(this.#acks.splice(0, count))
   }
 
   /** One XACK names one delivery. The acks of other deliveries than the first item's wait for the next command. */
@@ -171,8 +186,13 @@ export class OutcomeSender {
     if (isBulk) this.#bulksInFlight += 1
     commands.run(this.#wordsOf(own), reply => {
       if (isBulk) this.#bulksInFlight -= 1
-      if (reply.kind !== 'error') link.succeeded()
-      else if (reasonOf(reply) === 'OOM' && failureOf(outcome) !== undefined) {
+      if (reply.kind !== 'error') {
+        link.succeeded()
+        if (items.some(hasResult)) this.#acks = this.#acks.concat(this.#withoutRoom.splice(0))
+      } else if (reasonOf(reply) === 'OOM' && items.some(hasResult)) {
+        this.#putOff(items, reply)
+        return
+      } else if (reasonOf(reply) === 'OOM' && failureOf(outcome) !== undefined) {
         // The node collects its garbage after such a refusal, so the failure gets another chance without its stack.
         this.#dropStacks(items)
         commands.after(RETRY_MS, () => this.#send(items))
@@ -186,6 +206,32 @@ export class OutcomeSender {
         commands.after(delay, () => this.#send(items))
         if (isBulk) link.host.proceed()
       }
+    })
+  }
+
+  /** The results among `items` have found no room. */
+  #putOff(items: readonly Item[], error: ErrorReply): void {
+    this.#inFlight -= 1
+    this.#link.warnOf(error)
+    for (const item of items) (hasResult(item) ? this.#withoutRoom : this.#acks).push(item)
+    if (!this.#isAwaitingRoom) this.#awaitRoom()
+    this.#link.host.proceed()
+  }
+
+  #awaitRoom(): void {
+    const { host, leaseMs } = this.#link
+    this.#isAwaitingRoom = this.#withoutRoom.length > 0
+    if (!this.#isAwaitingRoom) return
+    for (const { attempt } of this.#withoutRoom) {
+      attempt.awaitsRoom = !attempt.isLost
+      this.#renewals.add(attempt)
+    }
+    host.commands.after(Math.min(ROOM_EVERY_MS, leaseMs / 4 || ROOM_EVERY_MS), () => {
+      const tried = takeAcks(this.#withoutRoom)
+      this.#acks = this.#acks.concat(tried)
+      for (const { attempt } of tried) this.#renewals.add(attempt)
+      this.#awaitRoom()
+      host.proceed()
     })
   }
 
@@ -219,6 +265,7 @@ export class OutcomeSender {
     this.#inFlight -= 1
     for (const item of items) {
       const { attempt } = item
+      attempt.awaitsRoom = false
       this.count -= item.count
       this.bytes -= bytesOf(item)
       if (attempts.get(attempt.entry) === attempt) attempts.delete(attempt.entry)

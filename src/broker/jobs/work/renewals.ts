@@ -29,7 +29,7 @@ export class Renewals {
 
   /** @param progress an empty one changes nothing */
   add(attempt: Attempt, progress: Uint8Array = NO_BYTES): void {
-    if (!attempt.isLeased) return
+    if (!attempt.isLeased && !attempt.awaitsRoom) return
     if (progress.length > 0) attempt.progress = progress
     this.#due.add(attempt)
   }
@@ -45,7 +45,7 @@ export class Renewals {
       if (sent.size === JOBS_MAX) break
       this.#due.delete(attempt)
       // A job that has ended is still leased in the stream while its outcome waits for its progress.
-      if (!attempt.isLeased && attempt.progress === null) continue
+      if (!attempt.isLeased && !attempt.awaitsRoom && attempt.progress === null) continue
       sent.set(attempt, attempt.progress)
       words.push(attempt.entry)
       if (isUpgraded) words.push(attempt.delivery, attempt.progress ?? NO_BYTES)

@@ -115,11 +115,12 @@ export class WorkedQueue implements ReaderHost {
     const { name } = this.#link
     const key = count > 0 && partitionKeyOf({ queue: latin1Of(name), index, count })
     const link = key ? new QueueLink(host, name, Buffer.from(key, 'latin1'), index) : this.#link
+    const renewals = new Renewals(link, (attempt, reason) => host.cancel(attempt, reason))
     const stream = {
       link,
       location: { queue: this.#number, index, count },
-      sender: new OutcomeSender(link),
-      renewals: new Renewals(link, (attempt, reason) => host.cancel(attempt, reason)),
+      sender: new OutcomeSender(link, renewals),
+      renewals,
       cells: new CellSender(link),
       reader: new JobReader(link, this, 'ended', () => {}),
       heldCount: 0,

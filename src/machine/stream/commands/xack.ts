@@ -8,6 +8,7 @@ import {
   FENCE_LEVEL,
   FIRST_LEVEL,
   JOBS_LEVEL,
+  KEPT_RESULTS_LEVEL,
   type Level,
   SERIES_LEVEL,
 } from '../../../base/level.ts'
@@ -35,6 +36,8 @@ import { forecastAck } from '../extents/forecasts.ts'
 import type { Group } from '../groups/group.ts'
 import { parseId, parseIds } from '../id-text.ts'
 import { RESULT_BYTES_MAX } from '../jobs/format.ts'
+import { hasRoomFor } from '../jobs/result-room.ts'
+import { hasJobs } from '../jobs/transitions.ts'
 import { Reports } from '../journal/letters.ts'
 import type { Half, StreamId } from '../stream-id.ts'
 import { afterFence, FIRST_ACK_WORD, hasSeries, parseFolded, parseSeries } from './ack-series.ts'
@@ -116,11 +119,16 @@ function ackWithResults(
   first: number,
 ): Reply {
   if (argv.count === first || (argv.count - first) % 3 !== 0) return syntaxError
+  const sizes: { id: StreamId; bytes: number }[] = []
   for (let i = first; i < argv.count; i += 3) {
-    if (parseId(argv, i) === null) return invalidStreamId
+    const id = parseId(argv, i)
+    if (id === null) return invalidStreamId
     if (!argv.is(i + 1, 'VALUE') && !argv.is(i + 1, 'ERROR')) return syntaxError
     if (argv.length(i + 2) > RESULT_BYTES_MAX) return resultTooLarge
+    sizes.push({ id, bytes: argv.length(i + 2) })
   }
+  const mayWait = step.at.level >= KEPT_RESULTS_LEVEL && hasJobs(step, group)
+  if (mayWait && !hasRoomFor(step, group, sizes)) return step.state.shared.growth.refuse()
   const pass = new EntryPass(step.stream)
   const { state, key, stream, at, budget } = step
   const batch = { state, key, stream, at, budget, reports: new Reports(step) }

@@ -31,6 +31,7 @@ import {
   FENCE_LEVEL,
   JOB_KEYS_LEVEL,
   JOBS_LEVEL,
+  KEPT_RESULTS_LEVEL,
   SHARED_QUEUES_LEVEL,
 } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
@@ -43,6 +44,7 @@ import { Renewals } from '../delivery/renewals.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { PENDING_COUNT } from '../groups/pending.ts'
+import { isBehind } from '../journal/cell-table.ts'
 import type { ChildOutcome } from '../journal/format.ts'
 import { endJournal, moveJournal, tellParent, unpark } from '../journal/job-events.ts'
 import { withoutResult } from '../journal/letters.ts'
@@ -69,7 +71,7 @@ import {
 } from './records.ts'
 import { skipsOfRetries } from './replay.ts'
 import { AlikeRecords } from './table/alike-records.ts'
-import { FULL_TABLE_BYTES, JobTable, LOOK_MS } from './table/job-table.ts'
+import { JobTable, LOOK_MS } from './table/job-table.ts'
 import { newTableRecord, type TableRecord } from './table/table-record.ts'
 import { Trail } from './trail.ts'
 
@@ -394,19 +396,21 @@ function noteDone(
   records: Records,
   startedAt?: Ms,
 ): TableRecord | null {
+  // XACK has made sure of that (result-room.ts).
+  const hasRoom = sent !== null && step.at.level >= KEPT_RESULTS_LEVEL
   const change = (record: JobRecord, id: string): void => {
     const discards = findValue(entry, JOB_FIELDS.keepResult) < 0
     const wanted = discards ? NO_RESULT : (sent ?? NOT_SENT)
     record.discardsResult = discards && step.at.level >= JOB_KEYS_LEVEL
-    const { result, error } = spares(step, wanted.result.length) ? wanted : NO_MEMORY
+    if (hasRoom) step.state.shared.growth.take(wanted.result.length)
+    const { result, error } = hasRoom || spares(step, wanted.result.length) ? wanted : NO_MEMORY
     noteEnd(step, group, record, attemptOf(worker, step.at.now, error), startedAt)
     record.location = 'done'
     record.result = result
     if (step.at.level >= SHARED_QUEUES_LEVEL) noteLatest(step, id, record.endedAt, entryId)
   }
-  const tailBytes = records.table?.stream.runs.tail.sealedBytes ?? 0
-  const isFull = step.state.shared.growth.isShort && tailBytes > FULL_TABLE_BYTES
-  const reached = isFull ? { ...records, table: null } : records
+  const reached =
+    !hasRoom && isBehind(step.state, records.table) ? { ...records, table: null } : records
   const named = update(step, entry, { location: 'queue', entryId }, change, reached)
   if (named === null && reached.table !== null && step.stream.trail?.replays.groups.has(WORKERS))
     noteUnnamedEnd(step, entry, entryId, null)

@@ -70,11 +70,15 @@ export function newRecord(id: string, owner: StreamId, nonce: number, now: Ms): 
   return record
 }
 
+/** Whether memory is short, and too much of `table` still waits for the disk. */
+export function isBehind({ shared }: Keyspace, table: JobTable | null): boolean {
+  return shared.growth.isShort && (table?.stream.runs.tail.sealedBytes ?? 0) > FULL_TABLE_BYTES
+}
+
 /** Reserves memory for records. They may use the reserve, since jobs that have begun must end to free any. */
 export function takesRoom(state: Keyspace, table: JobTable | null, bytes: number): boolean {
   const { growth } = state.shared
-  const isBehind = (table?.stream.runs.tail.sealedBytes ?? 0) > FULL_TABLE_BYTES
-  if (!growth.has(bytes) || (growth.isShort && isBehind)) return false
+  if (!growth.has(bytes) || isBehind(state, table)) return false
   growth.take(bytes)
   return true
 }

@@ -7,6 +7,7 @@
 // A record has those words as JSON in its `progress`. The `result` of a report has the results or reasons of its
 // children, one after the other. The last child needs no length.
 
+import { KEPT_RESULTS_LEVEL } from '../../../base/level.ts'
 import { slotOfKey } from '../../../base/slot.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
@@ -92,9 +93,9 @@ export class Reports {
     this.#step = step
   }
 
-  /** It never fails, since an ack must not. A result that finds no room is left out. */
+  /** It never fails. Below KEPT_RESULTS_LEVEL no ack waits for room, and a result that finds none is left out. */
   add(linkText: string, id: string, given: ChildOutcome): void {
-    const { state, key } = this.#step
+    const { state, key, at } = this.#step
     let draft = this.#drafts.get(linkText)
     if (draft === undefined) {
       const link = parseLink(linkText)
@@ -102,8 +103,12 @@ export class Reports {
       draft = { link, words: [link.key, link.journal, String(link.cell)], count: 0, text: '' }
       this.#drafts.set(linkText, draft)
     }
+    const hasRoom = at.level >= KEPT_RESULTS_LEVEL
+    if (hasRoom) state.shared.growth.take(given.text.length)
     const fits =
-      given.state !== 'done' || takesRoom(state, cellTableOf(state, key), given.text.length)
+      hasRoom ||
+      given.state !== 'done' ||
+      takesRoom(state, cellTableOf(state, key), given.text.length)
     const outcome = fits ? given : withoutResult('memory was full')
     draft.words.push(id, outcome.state, String(outcome.text.length))
     draft.text += outcome.text

@@ -115,16 +115,6 @@ test('a table takes the place of a stream that has never had an entry', () => {
   assert.equal(live.add('a', 1), 0)
 })
 
-test('while memory is full, an ack drops its result, and the id stays taken', () => {
-  const q = new TableQueue()
-  q.add('a', { fields: 'keep-result 1' })
-  const entry = q.take()
-  q.grant = { bytes: 0, isShort: true }
-  assert.equal(q.run(`XACK q workers RESULTS ${entry} VALUE ${'r'.repeat(5_000)}`), 1)
-  const { state, error } = q.job('a')
-  assert.deepEqual([state, error, q.add('a')[1]], ['done', 'memory was full', 1])
-})
-
 test('while memory is full, progress does not make a table grow', () => {
   const q = new TableQueue()
   q.add('a')
