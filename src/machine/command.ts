@@ -278,6 +278,11 @@ export interface CommandFunctions<A> {
    */
   lean?(argv: Argv, shortage: () => Shortage | null): Argv | null
   /**
+   * The bytes that a command without `denyoom` would store, although it frees less. A full disk takes them only from the
+   * upper part of its reserve (control/disks/full-disks.ts). Called only then.
+   */
+  stores?(state: Keyspace, argv: Argv): number
+  /**
    * Returns the command with a limit of about `bytes` for its reply, if it has none and the client can
    * fetch the rest later; null: no change. Called before the command is proposed, so that all replicas
    * see the limit. A read gets one only while it is paced.

@@ -61,6 +61,8 @@ export class OpenRequests<R> {
   reads = 0
   /** A voter's disk is full, and the shard cannot go on without it. */
   isPeerDiskFull = false
+  /** How much a full disk takes of results and steps until the next review. The last command may overdraw it. */
+  diskAllowance = 0
   /** The broker asks it before it proposes or reads. */
   readonly slots: SlotGate
   readonly queries: ReplicaQueries<R>
@@ -156,6 +158,20 @@ export class OpenRequests<R> {
 
   // ── called by the broker ────────────────────────────────────────────────────
 
+  get #fullDisk(): ReplicaRefusal | null {
+    if (this.#host.diskFull) return 'disk-full'
+    return this.isPeerDiskFull || this.#machine.lacksDisk?.() === true ? 'peer-disk-full' : null
+  }
+
+  /** Takes the bytes that a command stores from `diskAllowance`, if a disk is full. @returns null: it may be proposed */
+  allot(bytesOf: () => number): ReplicaRefusal | null {
+    const full = this.#fullDisk
+    const bytes = full === null ? 0 : bytesOf()
+    if (bytes > 0 && this.diskAllowance <= 0) return full
+    this.diskAllowance -= bytes
+    return null
+  }
+
   /**
    * Takes a command for the next entry. Its bytes are copied at once, unless they last (`Argv.isLasting`).
    *
@@ -172,9 +188,8 @@ export class OpenRequests<R> {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     if (!fitsEntry(argv)) return 'too-large'
     if (this.#stall !== null) return this.#stall
-    if (grows && this.#host.diskFull) return 'disk-full'
-    if (grows && this.isPeerDiskFull) return 'peer-disk-full'
-    if (grows && this.#machine.lacksDisk?.() === true) return 'peer-disk-full'
+    const full = grows ? this.#fullDisk : null
+    if (full !== null) return full
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)
     if (producer === null && this.#untried?.take(requester, tag, argv)) return null

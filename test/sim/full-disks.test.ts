@@ -308,3 +308,77 @@ test('a disk that is smaller than snapshot_log_bytes refuses nothing while data 
   }
   story.mendAndEnd()
 })
+
+const QUEUE = `${STREAM}:q`
+
+/** Equal disks with a queue, whose jobs keep their results. */
+class QueueStory extends Story {
+  constructor(name: string) {
+    super(name)
+    for (const node of this.running) this.fillDisk(node, 2048 * KiB - this.disk(node).usedBytes())
+    this.run('XGROUP', 'CREATE', QUEUE, 'workers', '0', 'MKSTREAM')
+    this.run('XGROUP', 'CFGSET', QUEUE, 'workers', 'LEASE', '36000000')
+    this.run('XCFGSET', QUEUE, 'MAXLEN', '0', 'ACKED')
+  }
+
+  /** @returns the entries of all jobs */
+  lease(): string[] {
+    const reply = this.run('XREADGROUP', 'GROUP', 'workers', 'w', 'STREAMS', QUEUE, '>')
+    const entries = JSON.stringify(reply).match(/\d{13}-\d+/g) ?? []
+    return entries.length === 0 ? [] : [...entries, ...this.lease()]
+  }
+
+  /** Full nodes hand their shards to each other. */
+  follow(...args: string[]) {
+    let reply = ''
+    this.until('a leader answers', () => {
+      reply = this.attempt(...args)
+      return !/MOVED|TRYAGAIN/.test(reply)
+    })
+    return reply
+  }
+
+  ack(entry: string, result: string) {
+    return this.follow('XACK', QUEUE, 'workers', 'RESULTS', entry, 'VALUE', result)
+  }
+
+  step(entry: string, name: string, value: string) {
+    return this.follow('XJOB', 'OPEN', QUEUE, 'w', entry, '1', name, 'step', value)
+  }
+}
+
+for (const kind of ['ack', 'step'])
+  test(`large results of ${kind}s wait on full disks, and leave room for a deletion`, () => {
+    const story = new QueueStory(`results of ${kind}s`)
+    for (let i = 0; i < 150; i += 1) {
+      const fields = ['data', '1', 'id', `j${i}`, 'keep-result', '1']
+      story.run('XADD', QUEUE, 'JOB', '36000000', 'TABLE', '*', ...fields)
+    }
+    const entries = story.lease()
+    assert.equal(entries.length, 150)
+    story.fillWith('XADD', LIST, '*', 'v', VALUE)
+    const waits = entry => {
+      story.pass(200)
+      const reply = kind === 'ack' ? story.ack(entry, VALUE) : story.step(entry, 'large', VALUE)
+      assert.match(reply, /^1$|stored|MISCONF/)
+      return reply.includes('MISCONF')
+    }
+    const waiting = entries.filter(waits)
+    assert.ok(waiting.length > entries.length / 2, `${waiting.length} wait`)
+    assert.match(story.step(waiting[0], 'small', 'ok'), /stored/)
+    assert.equal(story.attempt('DEL', LIST), '1')
+    story.until('all have room', () => story.running.every(id => !story.node(id).storage.full))
+    story.pass(1_000)
+    assert.deepEqual(waiting.slice(0, 20).filter(waits), [])
+    story.mendAndEnd()
+  })
+
+test('a backlog that fills the disks is drained at once if its results are small', () => {
+  const story = new QueueStory('drained')
+  const taken = story.fillWith('XADD', QUEUE, '*', 'data', VALUE, 'keep-result', '1')
+  const entries = story.lease()
+  assert.ok(taken > 50 && entries.length === taken, `${entries.length} of ${taken} jobs`)
+  for (const entry of entries) assert.equal(story.ack(entry, VALUE.slice(0, KiB)), '1')
+  story.until('all have room', () => story.running.every(id => !story.node(id).storage.full))
+  story.mendAndEnd()
+})

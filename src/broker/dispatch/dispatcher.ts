@@ -490,7 +490,11 @@ export class Dispatcher {
     const producer = session.account.owned(request.producer)
     const more = isBatch ? furtherCommands(request, shard, producer) : 0
     this.#context.writeTimes.begin(session.replies, position)
-    const refusal = shard.replica.requests.propose(session, position, bounded, producer, grows)
+    const { requests } = shard.replica
+    const { stores } = command.spec
+    const refusal =
+      (stores && requests.allot(() => stores(keyspaceOf(shard, argv), argv))) ??
+      requests.propose(session, position, bounded, producer, grows)
     if (refusal !== null) return this.#router.replicaRefusal(request, refusal)
     if (more > 0) this.#countMore(session, more)
     return null

@@ -37,6 +37,10 @@ const EQUAL_SHARE = 1 / 16
 const EQUAL_BYTES = 1024 * MiB
 /** Commands wait so long for a commit that a full disk holds up. */
 const STALL_MS: Ms = 5_000
+/** Results and steps may take this part of the fixed reserve of a full disk. The rest is for deletions. */
+const RESULTS_SHARE = 1 / 4
+/** They take at most this part of it between two reviews, since the news of a disk's free space comes late. */
+const REVIEW_SHARE = 1 / 128
 /** Stands for a disk whose free space is unknown. */
 const BYTES_MAX = 2 ** 48
 
@@ -168,6 +172,7 @@ export class FullDisks {
   #reviewRefusals(replica: Replica<unknown>, now: Ms): void {
     const { shard, raft, requests, commit } = replica
     requests.isPeerDiskFull = this.#pauses.get(shard)?.fillsTogether === true
+    if (replica.isLeader) this.#allow(replica)
     const cause = replica.isLeader && commit < raft.lastIndex ? this.#fullDiskIn(replica) : null
     const stall = this.#stalls.get(replica)
     if (cause === null || stall?.commit !== commit) requests.endStall()
@@ -175,6 +180,17 @@ export class FullDisks {
     else return
     if (cause === null) this.#stalls.delete(replica)
     else this.#stalls.set(replica, { commit, since: now })
+  }
+
+  #allow({ shard, voters, requests }: Replica<unknown>): void {
+    const { storage, reports, reserveBytes, self } = this.#ports
+    const roomOf = (node: NodeId): number => {
+      if (node === self) return storage.space.room
+      return this.holdsUp(node, shard) ? (reports.statusOf(node)?.room ?? 0) : 0
+    }
+    const hasRoom = voters.every(voter => roomOf(nodeOf(voter)) >= -reserveBytes * RESULTS_SHARE)
+    const debt = Math.min(0, requests.diskAllowance)
+    requests.diskAllowance = debt + (hasRoom ? Math.max(1, reserveBytes * REVIEW_SHARE) : 0)
   }
 
   #fullDiskIn({ shard, voters }: Replica<unknown>): ReplicaRefusal | null {

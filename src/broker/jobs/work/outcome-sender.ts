@@ -45,6 +45,10 @@ function hasResult({ attempt, outcome }: Item): boolean {
   return attempt.keepsResult && isAck(outcome)
 }
 
+function lacksRoom(error: ErrorReply): boolean {
+  return reasonOf(error) === 'OOM' || reasonOf(error) === 'MISCONF'
+}
+
 function bytesOf({ outcome }: Item): number {
   if (outcome.kind === 'released') return 0
   if (outcome.kind === 'parked') return outcome.cells.reduce((sum, { length }) => sum + length, 0)
@@ -189,7 +193,7 @@ export class OutcomeSender {
       if (reply.kind !== 'error') {
         link.succeeded()
         if (items.some(hasResult)) this.#acks = this.#acks.concat(this.#withoutRoom.splice(0))
-      } else if (reasonOf(reply) === 'OOM' && items.some(hasResult)) {
+      } else if (lacksRoom(reply) && items.some(hasResult)) {
         this.#putOff(items, reply)
         return
       } else if (reasonOf(reply) === 'OOM' && failureOf(outcome) !== undefined) {

@@ -143,6 +143,21 @@ function ackWithResults(
   return integer(count)
 }
 
+/** The size of the results, unless the ack deletes jobs that take more of the disk than these will in log and table. */
+function storedBytesOf(state: Keyspace, argv: Argv): number {
+  const from = afterFence(argv)
+  const stream = state.inspect(argv.key(1))
+  if (from >= argv.count || !argv.is(from, 'RESULTS') || stream?.type !== 'stream') return 0
+  let [count, bytes] = [0, 0]
+  for (let i = from + 3; i < argv.count; i += 3) {
+    count += 1
+    bytes += argv.length(i)
+  }
+  const deletes = stream.delivery?.retention.maxLength === 0 && stream.groups.size === 1
+  const freed = deletes ? (count * stream.runs.bytes) / Math.max(1, stream.length) : 0
+  return 2 * bytes <= freed ? 0 : bytes
+}
+
 function levelOf(argv: Argv): Level {
   if (afterFence(argv) > FIRST_ACK_WORD) return FENCE_LEVEL
   if (hasSeries(argv, FIRST_ACK_WORD)) return SERIES_LEVEL
@@ -152,6 +167,7 @@ function levelOf(argv: Argv): Level {
 export const xack = command('xack', {
   parse: asIs,
   level: levelOf,
+  stores: storedBytesOf,
   forecast: forecastAck,
   apply: applyXack,
 })

@@ -398,6 +398,16 @@ function foreseeParking(
   foreseePendingJobs(state, key, () => jobs.map(({ entryId }) => entryId))
 }
 
+/** Short values cost about as much as any ack, and go with their job. So jobs with such steps can drain a full disk. */
+const SHORT_VALUE_BYTES = 256
+
+function storedBytesOf(_state: Keyspace, argv: Argv): number {
+  let bytes = 0
+  for (let i = FIRST_JOB_WORD + 4; i < argv.count; i += 5)
+    if (argv.length(i) > SHORT_VALUE_BYTES) bytes += argv.length(i)
+  return bytes
+}
+
 const parseAsks = batchOf(4, parseAsked)
 
 export const cellCommands: readonly CommandSpec[] = [
@@ -415,6 +425,7 @@ export const cellCommands: readonly CommandSpec[] = [
   command<Batch<Opened>>('xjob|open', {
     parse: batchOf(5, parseOpened),
     level: levelOfOpen,
+    stores: storedBytesOf,
     standsFor: needsRightsOf(READS_JOBS, ENDS_JOBS),
     forecast: (state, _argv, _at, batch) =>
       foreseeCells(
