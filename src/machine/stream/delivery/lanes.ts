@@ -61,6 +61,10 @@ export class Lanes {
     this.secret = secret
   }
 
+  get rowCount(): number {
+    return this.#byId.size
+  }
+
   /** Entries that were passed over and are not delivered yet: the held and the ready ones. */
   get passedCount(): number {
     return this.#byId.size - this.#taken

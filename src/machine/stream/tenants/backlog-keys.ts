@@ -1,17 +1,19 @@
 // The backlogs of one database, by their queues. They are derived from the keys, so snapshots leave them out.
 
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { type PagedKeys, PagedMap } from '../../../base/paged-map.ts'
 import { backlogNameOf } from './names.ts'
 
-const NONE: ReadonlyMap<string, string> = new Map()
+const NONE = new PagedMap<string>()
 
 export class BacklogKeys {
-  readonly #byQueue = new Map<string, Map<string, string>>()
+  readonly #byQueue = new Map<string, PagedMap<string>>()
 
   /** A stream has appeared under `key`. @returns whether it is a backlog */
   note(key: string): boolean {
     const name = backlogNameOf(key)
-    if (name !== null) getOrMake(this.#byQueue, name.queue, () => new Map()).set(name.tenant, key)
+    if (name !== null)
+      getOrMake(this.#byQueue, name.queue, () => new PagedMap<string>()).set(name.tenant, key)
     return name !== null
   }
 
@@ -27,7 +29,7 @@ export class BacklogKeys {
   }
 
   /** The keys by their tenants, in an order that differs between replicas. A client may have put a string into one. */
-  of(queue: string): ReadonlyMap<string, string> {
+  of(queue: string): ReadonlyMap<string, string> & PagedKeys {
     return this.#byQueue.get(queue) ?? NONE
   }
 }

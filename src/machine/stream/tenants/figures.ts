@@ -2,8 +2,10 @@
 //
 // The group's rows tell of the jobs that it has come to, and a backlog has its length. The entries that the group has
 // not read and the dead letters are counted by tallies, of which each new TenantFigures does one step.
+// Everything else is looked up for one tenant at a time, so a page costs what its tenants cost.
 
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { merged } from '../../../base/paged-map.ts'
 import type { Ms } from '../../../base/types.ts'
 import { lagCounter, roughNextId } from '../delivery/figures.ts'
 import { readNotes } from '../delivery/notes.ts'
@@ -24,6 +26,7 @@ import { type Judge, type Share, Tally } from './tally.ts'
 const HELD_ROWS_MAX = 200_000
 const RETRIES_MAX = 16
 const NEVER = Number.POSITIVE_INFINITY
+const NO_SHARE: Readonly<Share> = { count: 0, since: NEVER }
 
 /** `waiting` includes the jobs that wait for a retry. */
 export type TenantCounts = { waiting: number; running: number; dead: number }
@@ -33,32 +36,60 @@ const tallies = new WeakMap<Stream, Map<string, Tally>>()
 const TALLIES_MAX = 64
 
 export class TenantFigures {
-  /** The tenants that have jobs or settings, by their names as latin1, in an order that differs between replicas. */
-  readonly counts = new Map<string, TenantCounts>()
   /** False: a tally needs further steps, so counts may be wrong and tenants missing. */
   isComplete = true
   readonly #queue: JobQueue
   readonly #stream: Stream | null
-  /** Since when the oldest job of each tenant waits that the group has not come to. */
-  readonly #unreadSince = new Map<string, Ms>()
+  /** Null: the stream is missing, or the queue has no tenants. */
+  readonly #unread: Tally | null
+  readonly #dead: Tally | null
   #held: ReadonlyMap<number, StreamId> | null = null
 
   constructor(queue: JobQueue) {
     this.#queue = queue
     this.#stream = queue.streamAt('queue')
-    this.#countUnread()
-    this.#countDead()
-    this.#countRows()
-    this.#countBacklogs()
-    const tenants = this.#stream?.queue?.tenants
-    for (const [name, { pausedUntil = 0, ...rest }] of tenants?.own ?? []) {
-      const pauseCounts = Math.max(pausedUntil, tenants?.defaults.pausedUntil ?? 0) > queue.now
-      if (pauseCounts || Object.keys(rest).length > 0) this.#entryOf(name)
+    this.#unread = this.#isWithoutTenants ? null : this.#tallyUnread()
+    this.#dead = this.#isWithoutTenants ? null : this.#tallyDead()
+  }
+
+  /** The tenants above `after` that have jobs or settings, by their names as latin1, in rising order. */
+  *namesAfter(after: string | null): Generator<string> {
+    const { state, key, group } = this.#queue
+    const own = [...(this.#stream?.queue?.tenants?.own.keys() ?? []), '']
+    const lists = [
+      own
+        .filter(name => after === null || name > after)
+        .sort()
+        .values(),
+      state.table.backlogs.of(key).keysAfter(after),
+      group?.turns?.namesAfter(after),
+      this.#unread?.keysAfter(after),
+      this.#dead?.keysAfter(after),
+    ]
+    for (const name of merged(lists.filter(list => list !== undefined))) {
+      const { waiting, running, dead } = this.countsOf(name)
+      if (waiting + running + dead > 0 || this.#hasSettings(name)) yield name
     }
   }
 
+  #hasSettings(name: string): boolean {
+    const tenants = this.#stream?.queue?.tenants
+    const own = tenants?.own.get(name)
+    if (own === undefined) return false
+    const { pausedUntil = 0, ...rest } = own
+    const pauseCounts = Math.max(pausedUntil, tenants?.defaults.pausedUntil ?? 0) > this.#queue.now
+    return pauseCounts || Object.keys(rest).length > 0
+  }
+
   countsOf(name: string): TenantCounts {
-    return this.counts.get(name) ?? { waiting: 0, running: 0, dead: 0 }
+    const { waiting, running } = this.#rowsOf(name)
+    const unread = this.#unread?.countOf(name) ?? this.#untalliedOf(name).count
+    return {
+      waiting:
+        Math.max(0, waiting) + Math.max(0, unread) + Math.max(0, this.#backlogOf(name).count),
+      running,
+      dead: this.#dead?.countOf(name) ?? this.#untalliedDeadOf(name),
+    }
   }
 
   limitsOf(name: string): TenantLimits {
@@ -79,7 +110,9 @@ export class TenantFigures {
       const entry = stream?.orElse(() => stream.get(id), null)
       return entry ? this.#sinceOf(entry) : Number(id.ms)
     })
-    const unread = Math.min(now, this.#unreadSince.get(name) ?? NEVER)
+    const shares = [this.#untalliedOf(name), this.#backlogOf(name)].filter(({ count }) => count > 0)
+    const tallied = Math.min(now, this.#unread?.sinceOf(name) ?? NEVER)
+    const unread = shares.reduce((least, { since }) => Math.min(least, since), tallied)
     return now - times.reduce((a, b) => Math.min(a, b), unread)
   }
 
@@ -112,37 +145,31 @@ export class TenantFigures {
     return Number((from === null || isRetried ? entry.id : from).ms)
   }
 
-  #entryOf(name: string): TenantCounts {
-    return getOrMake(this.counts, name, () => ({ waiting: 0, running: 0, dead: 0 }))
-  }
-
-  #add(name: string, kind: keyof TenantCounts, count: number): void {
-    if (count > 0) this.#entryOf(name)[kind] += count
-  }
-
-  #addUnread(name: string, { count, since }: Share): void {
-    this.#add(name, 'waiting', count)
-    if (count > 0)
-      this.#unreadSince.set(name, Math.min(since, this.#unreadSince.get(name) ?? NEVER))
-  }
-
   /** A queue that has had no job of a tenant needs no tally. */
   get #isWithoutTenants(): boolean {
     return this.#stream !== null && activeTenantsOf(this.#stream) === null
   }
 
-  #countUnread(): void {
+  #untalliedOf(name: string): Share {
     const { group, groupName } = this.#queue
     const stream = this.#stream
-    if (stream === null) return
-    if (this.#isWithoutTenants) {
-      const count = group
-        ? Number(lagCounter(stream)(groupName, group)) - group.passedCount
-        : stream.length
-      const next = group ? roughNextId(stream, group) : stream.firstId()
-      this.#addUnread('', { count, since: Number(next?.ms ?? NEVER) })
-      return
-    }
+    if (stream === null || name !== '' || !this.#isWithoutTenants) return NO_SHARE
+    const count = group
+      ? Number(lagCounter(stream)(groupName, group)) - group.passedCount
+      : stream.length
+    const next = group ? roughNextId(stream, group) : stream.firstId()
+    return { count, since: Number(next?.ms ?? NEVER) }
+  }
+
+  #untalliedDeadOf(name: string): number {
+    const dead = name === '' ? this.#queue.streamAt('dead') : null
+    return dead === null ? 0 : ownLengthOf(this.#queue.state, this.#queue.key, dead)
+  }
+
+  #tallyUnread(): Tally | null {
+    const { group, groupName } = this.#queue
+    const stream = this.#stream
+    if (stream === null) return null
     const skipsTo = group?.turns?.skipsTo ?? MIN_ID
     const judge: Judge = entry => {
       const isPassed =
@@ -152,31 +179,22 @@ export class TenantFigures {
       return isPassed ? null : { tenant: tenantOf(entry), since: this.#sinceOf(entry) }
     }
     const version = [stream.lineage.skips, skipsTo.ms, skipsTo.seq]
-    for (const [name, share] of this.#tally(stream, group?.lastId ?? MIN_ID, judge, version))
-      this.#addUnread(name, share)
+    return this.#tally(stream, group?.lastId ?? MIN_ID, judge, version)
   }
 
-  #countDead(): void {
+  #tallyDead(): Tally | null {
     const { key, groupName } = this.#queue
     const dead = this.#queue.streamAt('dead')
-    if (dead === null) return
+    if (dead === null) return null
     const judge: Judge = entry => {
       const noted = readNotes(entry)
       const isOurs = noted?.notes.get('@key') === key && noted.notes.get('@group') === groupName
       return isOurs ? { tenant: tenantOf(noted.own), since: 0 } : null
     }
-    if (this.#isWithoutTenants) this.#add('', 'dead', ownLengthOf(this.#queue.state, key, dead))
-    else
-      for (const [name, { count }] of this.#tally(dead, MIN_ID, judge, []))
-        this.#add(name, 'dead', count)
+    return this.#tally(dead, MIN_ID, judge, [])
   }
 
-  #tally(
-    stream: Stream,
-    after: StreamId,
-    judge: Judge,
-    version: readonly unknown[],
-  ): ReadonlyMap<string, Share> {
+  #tally(stream: Stream, after: StreamId, judge: Judge, version: readonly unknown[]): Tally {
     const { key, groupName } = this.#queue
     const all = tallies.get(stream) ?? new Map<string, Tally>()
     tallies.set(stream, all)
@@ -186,40 +204,33 @@ export class TenantFigures {
     })
     tally.step(stream, after, judge, version)
     this.isComplete &&= tally.isComplete
-    return tally.shares()
+    return tally
   }
 
   /** What the group has of no named tenant belongs to the one without a name, some of whose jobs have no row. */
-  #countRows(): void {
+  #rowsOf(name: string): Omit<TenantCounts, 'dead'> {
     const { group } = this.#queue
-    if (group === null) return
-    let [waiting, running] = [group.passedCount + group.releasedCount, group.leasedCount]
-    for (const tenant of group.turns?.tenants() ?? []) {
-      if (tenant.name === '') continue
-      this.#add(tenant.name, 'waiting', tenant.rowCount - tenant.running)
-      this.#add(tenant.name, 'running', tenant.running)
-      waiting -= tenant.rowCount - tenant.running
-      running -= tenant.running
-    }
-    this.#add('', 'waiting', waiting)
-    this.#add('', 'running', running)
+    const { rowCount = 0, running = 0 } = group?.turns?.named(name) ?? {}
+    if (name !== '' || group === null) return { waiting: rowCount - running, running }
+    const waiting = group.passedCount + group.releasedCount
+    if (group.turns === null) return { waiting, running: group.leasedCount }
+    const namedRows = (group.management?.lanes?.rowCount ?? 0) - rowCount
+    return { waiting: waiting - (namedRows - (group.leasedCount - running)), running }
   }
 
-  #countBacklogs(): void {
+  #backlogOf(name: string): Share {
     const { state, key, group } = this.#queue
+    const backlog = backlogIn(state, key, name)
+    if (backlog === null) return NO_SHARE
     const skipsTo = group?.turns?.skipsTo ?? MIN_ID
     const also = group?.turns ? [group.turns.alsoSkips] : []
-    for (const name of state.table.backlogs.of(key).keys()) {
-      const backlog = backlogIn(state, key, name)
-      if (backlog === null) continue
-      const isWhole = compareIds(skipsTo, backlog.firstId()) < 0
-      let count = isWhole ? backlog.length : backlog.countAfter(skipsTo)
-      let first = backlog.idAfter(skipsTo)
-      for (const { after, last } of clipped(also, { after: skipsTo, last: backlog.lastId })) {
-        count -= backlog.countAfter(after) - backlog.countAfter(last)
-        if (first !== null && group?.turns?.skips(first)) first = backlog.idAfter(last)
-      }
-      this.#addUnread(name, { count, since: Number(first?.ms ?? NEVER) })
+    const isWhole = compareIds(skipsTo, backlog.firstId()) < 0
+    let count = isWhole ? backlog.length : backlog.countAfter(skipsTo)
+    let first = backlog.idAfter(skipsTo)
+    for (const { after, last } of clipped(also, { after: skipsTo, last: backlog.lastId })) {
+      count -= backlog.countAfter(after) - backlog.countAfter(last)
+      if (first !== null && group?.turns?.skips(first)) first = backlog.idAfter(last)
     }
+    return { count, since: Number(first?.ms ?? NEVER) }
   }
 }

@@ -4,6 +4,7 @@
 // the stream has as many entries there. So whatever removes them need not tell.
 
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { type PagedKeys, PagedMap } from '../../../base/paged-map.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, laterId, MAX_ID, MIN_ID, type StreamId } from '../stream-id.ts'
@@ -16,6 +17,8 @@ const STEP_STRETCHES = 32
 
 /** `since` is the lowest time that `Judge` has told. */
 export type Share = { count: number; since: Ms }
+/** The sum over all stretches. `isStale`: the stretch that had its `since` is gone. */
+type Sum = Share & { readonly tenant: string; isStale: boolean }
 /** @returns null: the entry does not count */
 export type Judge = (entry: StreamEntry) => { readonly tenant: string; readonly since: Ms } | null
 
@@ -26,16 +29,16 @@ type Stretch = {
   readonly bytes: number
   /** It has ended at the end of the stream, so it has room for newer entries. */
   readonly isOpen: boolean
-  /** Those of `Tally.shares`, and what the stretch adds to each. */
-  readonly shares: readonly Share[]
+  /** The sums of its tenants, and what the stretch adds to each. */
+  readonly sums: readonly Sum[]
   readonly counts: Uint16Array
   readonly times: Float64Array
 }
 
-export class Tally {
-  /** False: `shares` is from an earlier time, or lacks entries. Further steps complete it. */
+export class Tally implements PagedKeys {
+  /** False: the shares are from an earlier time, or lack entries. Further steps complete them. */
   isComplete = false
-  readonly #shares = new Map<string, Share>()
+  readonly #sums = new PagedMap<Sum>()
   #stretches: Stretch[] = []
   #after: StreamId = MIN_ID
   #version: readonly unknown[] = []
@@ -55,6 +58,8 @@ export class Tally {
       this.isComplete = i < 0
       if (i < 0 || left === 0 || entries >= stepEntries || bytes >= STEP_BYTES) return
       const stretch = this.#count(stream, i, judge)
+      this.#add(stretch)
+      if (i < this.#stretches.length) this.#subtract(this.#stretches[i] as Stretch)
       if (stretch.entries === 0) this.#stretches.splice(i, 1)
       else this.#stretches[i] = stretch
       entries += stretch.entries
@@ -62,23 +67,50 @@ export class Tally {
     }
   }
 
-  /** The sums over all stretches, by tenant. */
-  shares(): ReadonlyMap<string, Share> {
-    for (const share of this.#shares.values()) Object.assign(share, noShare())
-    for (const { shares, counts, times } of this.#stretches)
-      for (let i = 0; i < shares.length; i += 1) {
-        const share = shares[i] as Share
-        share.count += counts[i] as number
-        share.since = Math.min(share.since, times[i] as number)
+  keysAfter(after: string | null): Iterator<string> {
+    return this.#sums.keysAfter(after)
+  }
+
+  countOf(tenant: string): number {
+    return this.#sums.get(tenant)?.count ?? 0
+  }
+
+  /** See `Share.since`. */
+  sinceOf(tenant: string): Ms {
+    const sum = this.#sums.get(tenant)
+    if (sum?.isStale) this.#refresh()
+    return sum?.since ?? Number.POSITIVE_INFINITY
+  }
+
+  #refresh(): void {
+    for (const { sums, times } of this.#stretches)
+      for (let i = 0; i < sums.length; i += 1) {
+        const sum = sums[i] as Sum
+        sum.since = Math.min(sum.isStale ? Number.POSITIVE_INFINITY : sum.since, times[i] as Ms)
+        sum.isStale = false
       }
-    for (const [tenant, { count }] of this.#shares) if (count === 0) this.#shares.delete(tenant)
-    return this.#shares
+  }
+
+  #add({ sums, counts, times }: Stretch): void {
+    for (const [i, sum] of sums.entries()) {
+      sum.count += counts[i] as number
+      sum.since = Math.min(sum.since, times[i] as Ms)
+    }
+  }
+
+  #subtract({ sums, counts, times }: Stretch): void {
+    for (const [i, sum] of sums.entries()) {
+      sum.count -= counts[i] as number
+      sum.isStale ||= (times[i] as Ms) <= sum.since
+      if (sum.count === 0) this.#sums.delete(sum.tenant)
+    }
   }
 
   #begin(after: StreamId, version: readonly unknown[]): void {
     const isSame =
       compareIds(after, this.#after) >= 0 && version.every((item, i) => item === this.#version[i])
-    this.#stretches = this.#stretches.filter(({ last }) => isSame && compareIds(last, after) > 0)
+    const kept = isSame ? this.#stretches.findIndex(({ last }) => compareIds(last, after) > 0) : -1
+    for (const gone of this.#stretches.splice(0, kept < 0 ? Infinity : kept)) this.#subtract(gone)
     this.#after = after
     this.#version = version
   }
@@ -131,7 +163,9 @@ export class Tally {
     })
     return {
       ...{ last: isLast ? last : laterId(last, to), entries, bytes, isOpen: isLast && !isFull },
-      shares: Array.from(found.keys(), tenant => getOrMake(this.#shares, tenant, noShare)),
+      sums: Array.from(found.keys(), tenant =>
+        getOrMake(this.#sums, tenant, () => ({ tenant, isStale: false, ...noShare() })),
+      ),
       counts: Uint16Array.from(found.values(), ({ count }) => count),
       times: Float64Array.from(found.values(), ({ since }) => since),
     }

@@ -12,6 +12,7 @@
 
 import { assert } from '../../../base/assert.ts'
 import type { Reader } from '../../../base/bytes.ts'
+import { PagedMap } from '../../../base/paged-map.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type Cut, cutOf, type SnapshotParts } from '../../encoding/part.ts'
 import { partsOfList, readId, readList, writeId } from '../../encoding/tagged-parts.ts'
@@ -73,7 +74,7 @@ export class Turns {
   #nextNumber = 1
   /** The time of the last read. */
   #now: Ms = 0
-  readonly #byName = new Map<string, Tenant>()
+  readonly #byName = new PagedMap<Tenant>()
   readonly #byNumber = new Map<number, Tenant>()
   readonly #eligible = new Heap<Tenant>({ isBefore: goesFirst, setPlace })
   /** The tenants that a time makes eligible. */
@@ -116,6 +117,10 @@ export class Turns {
   /** In the order in which they have come. */
   tenants(): IterableIterator<Tenant> {
     return this.#byName.values()
+  }
+
+  namesAfter(after: string | null): Iterator<string> {
+    return this.#byName.keysAfter(after)
   }
 
   named(name: string): Tenant | undefined {

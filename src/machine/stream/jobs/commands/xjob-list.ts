@@ -116,7 +116,10 @@ function parseTenants(argv: Argv): TenantsArgs | ErrorReply {
 
 function tenants(queue: JobQueue, { after, count }: TenantsArgs, at: ApplyContext): Reply {
   const figures = new TenantFigures(queue)
-  const rest = [...figures.counts.keys()].filter(name => after === null || name > after).sort()
+  const rest = figures
+    .namesAfter(after)
+    .take(count + 1)
+    .toArray()
   const names = rest.slice(0, count)
   const replies = names.map(name => {
     const { waiting, running, dead } = figures.countsOf(name)

@@ -6,7 +6,9 @@ import { SHARED_QUEUES_LEVEL } from '../../../../../src/base/level.ts'
 import { Layout } from '../../../../../src/broker/jobs/layout.ts'
 import { changeMatching } from '../../../../../src/broker/jobs/matching.ts'
 import { BlockCursor } from '../../../../../src/machine/stream/block.ts'
+import { cursorAfter } from '../../../../../src/machine/stream/jobs/list-cursor.ts'
 import { VISITS_MAX } from '../../../../../src/machine/stream/jobs/listing.ts'
+import { TenantFigures } from '../../../../../src/machine/stream/tenants/figures.ts'
 import { tallyLimits } from '../../../../../src/machine/stream/tenants/tally.ts'
 import { windowLimits } from '../../../../../src/machine/stream/tenants/window.ts'
 import { Prng } from '../../../../sim/prng.ts'
@@ -344,4 +346,19 @@ test('a bad filter, condition or cursor is refused', () => {
     ['TENANTS q 0 1 GROUP none', /NOGROUP/],
   ] as const)
     assert.match(queue.run(`XJOB ${line}`), why, line)
+})
+
+test('a page of tenants looks only at its own tenants', t => {
+  const queue = new Queue()
+  for (const n of numbers(600)) queue.put(`t${n}`)
+  queue.read()
+  for (const n of numbers(600)) queue.put(`u${n}`)
+  assert.equal(queue.tenants('', 1_000).length, 1_200)
+  const counts = t.mock.method(TenantFigures.prototype, 'countsOf')
+  const [, page] = queue.run(`XJOB TENANTS q ${cursorAfter('t95')} 10`)
+  assert.deepEqual(
+    page.map(each => mapOf(each).name),
+    ['t96', 't97', 't98', 't99', 'u0', 'u1', 'u10', 'u100', 'u101', 'u102'],
+  )
+  assert.ok(counts.mock.callCount() < 40)
 })
