@@ -1,7 +1,7 @@
 // Decides whether the results of an XACK have room. If not, it is refused, and its jobs stay with their worker.
 //
-// Results may use the reserve, since their tables move to disk and so refill it. Without any reserve, an ack still
-// passes if its results are smaller than its jobs, because a backlog could otherwise never be drained.
+// Results may use the first half of the reserve, since the second is kept for reads. After that, an ack passes only if
+// its results are smaller than its jobs, because a backlog could otherwise never be drained.
 
 import { PENDING_BYTES } from '../delivery/growth.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
@@ -23,9 +23,9 @@ export function hasRoomFor(step: DeliveryStep, group: Group, sizes: ResultSizes)
   const pending = sizes.filter(({ id }) => group.pending.seek(id))
   const bytes = pending.reduce((sum, each) => sum + each.bytes, 0)
   if (pending.length === 0 || growth.spares(bytes)) return true
+  if (!growth.isShort && bytes <= OVERDRAWN_BYTES_MAX && growth.bytes > 0) return true
   if (isBehind(state, JobTable.of(state, key)) || isBehind(state, cellTableOf(state, key)))
     return false
-  if (growth.has(bytes) || (growth.bytes > 0 && bytes <= OVERDRAWN_BYTES_MAX)) return true
   const freed = ({ id }: ResultSizes[number]): number => {
     const bounds = stream.get(id)?.bounds ?? []
     return PENDING_BYTES + (bounds.at(-1) ?? 0) - (bounds[0] ?? 0)

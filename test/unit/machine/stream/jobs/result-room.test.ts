@@ -29,8 +29,10 @@ test('a result without room is refused, and stored once there is room', () => {
   assert.equal(ack(), 0, 'a repetition needs no room')
 })
 
-test('a result may overdraw what is left of the reserve', () => {
-  const { q, ack } = running({ bytes: 16_384, isShort: true })
+test('a result leaves the half of the reserve that is kept for reads, and may overdraw the other', () => {
+  const { q, ack } = running({ bytes: 2 ** 20, isShort: true })
+  assert.match(ack(), /^!OOM/)
+  q.grant = { bytes: 16_384, isShort: false }
   assert.equal(ack(), 1)
   assert.equal(q.job('a').result, RESULT)
 })
