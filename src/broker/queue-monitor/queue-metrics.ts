@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import { crc32c } from '../../base/crc32c.ts'
 import { bareKey, type Database, databaseOf, qualifiedKey } from '../../base/database.ts'
-import type { Labels } from '../../base/metrics.ts'
+import type { Labels, Series } from '../../base/metrics.ts'
 import { partitionOfKey } from '../../base/partitions.ts'
 import type { Ms } from '../../base/types.ts'
 import type { JobIds } from '../../machine/queue-monitor/job-ids.ts'
@@ -40,11 +40,12 @@ const LABEL_MAX = 256
 const SECOND_MS: Ms = 1_000
 const HEX = 16
 
+/** It outlasts a scrape, so it has only names and numbers. A value would keep deleted data in memory. */
 type Choice = {
   /** Streams and groups of partitions that have no series. */
   readonly omitted: number
   readonly stuck: number
-  readonly groups: readonly TrackedGroup[]
+  readonly groups: readonly Pick<TrackedGroup, 'database' | 'key' | 'name'>[]
   /** The chosen keys, each qualified with its database. */
   readonly keys: readonly string[]
   readonly ids: readonly QueueIds[]
@@ -75,68 +76,75 @@ type Scrape = {
   readonly ids: readonly { readonly labels: Labels; readonly ids: JobIds }[]
 }
 
+type Samples = ReturnType<Series['read']>
+
+/** What is kept of a scrape. Like the choice, it refers to no data. */
+type Figures = Pick<Scrape, 'omitted' | 'stuck'> & {
+  readonly samples: ReadonlyMap<string, Samples>
+}
+
 /** Name, help, and the value of a sample; undefined: it has none. */
 type Family<S> = readonly [string, string, (sample: S) => number | undefined]
 
 const OF_GROUPS: readonly Family<GroupSample>[] = [
   [
-    'lag',
+    'group_lag',
     'Jobs or entries that a group has yet to receive, without those held behind parked jobs.',
     ({ row }) => row.activeLag,
   ],
   [
-    'pending',
+    'group_pending',
     'Jobs or entries that a group has begun and not finished, without parked jobs.',
     ({ row }) => Math.max(0, row.pending - row.survey.parked),
   ],
   [
-    'parked',
+    'group_parked',
     'Jobs that wait for a time, a signal or their children.',
     ({ row, stream }) =>
       row.name === WORKERS && stream.queue?.journals ? row.survey.parked : undefined,
   ],
   [
-    'oldest_pending_seconds',
+    'group_oldest_pending_seconds',
     'Longest time since the last attempt of a running job, or the last delivery of a pending entry.',
     ({ row, now }) => Math.max(0, now - row.survey.oldestAt) / SECOND_MS,
   ],
   [
-    'deliveries_total',
+    'group_deliveries_total',
     'Attempts of jobs, or deliveries of entries, in a group while this node led its stream.',
     ({ row }) => row.group.deliveries?.total ?? 0,
   ],
-  ['consumers', 'Workers or consumers of a group.', ({ row }) => row.group.consumerCount],
+  ['group_consumers', 'Workers or consumers of a group.', ({ row }) => row.group.consumerCount],
   [
-    'stuck',
+    'group_stuck',
     '1 while a group is stuck. SLOTCAST FINDINGS says why.',
     ({ row }) => Number(row.isStuck),
   ],
   [
-    'partitions',
+    'group_partitions',
     'Partitions of the queue. A sum over fewer is incomplete.',
     ({ row }) => row.partition?.count,
   ],
   [
-    'unattended',
+    'group_unattended',
     '0 while a partition has a live worker, 1 while its jobs wait without one.',
     ({ row, now, stuckAfter }) => {
       if (row.unattended !== null) return 1
       return row.partition !== null && row.isAttended(now, stuckAfter) ? 0 : undefined
     },
   ],
-  ['dead', 'Dead jobs of a queue, or dead letters of a plain stream.', ({ row }) => row.dead],
+  ['group_dead', 'Dead jobs of a queue, or dead letters of a plain stream.', ({ row }) => row.dead],
   [
-    'leased',
+    'group_leased',
     'Running jobs, or entries that the consumers of a managed group have.',
     ({ figures }) => figures?.leased,
   ],
   [
-    'held',
+    'group_held',
     'Jobs or entries that wait for an earlier one with the same order.',
     ({ figures }) => figures?.held,
   ],
   [
-    'oldest_seconds',
+    'group_oldest_seconds',
     'Age of the oldest job or entry that a managed group has not finished.',
     ({ figures, row: { group, tenants }, stream, now }) =>
       figures === null
@@ -147,10 +155,10 @@ const OF_GROUPS: readonly Family<GroupSample>[] = [
             now - (tenants?.oldestAt ?? NEVER),
           ) / SECOND_MS,
   ],
-  ['tenants', 'Tenants that have waiting or running jobs.', ({ row }) => row.tenants?.count],
-  ['tenants_paused', 'Paused tenants that have such jobs.', ({ row }) => row.tenants?.paused],
+  ['group_tenants', 'Tenants that have waiting or running jobs.', ({ row }) => row.tenants?.count],
+  ['group_tenants_paused', 'Paused tenants that have such jobs.', ({ row }) => row.tenants?.paused],
   [
-    'limited',
+    'group_limited',
     'The part of the lag that the pause, rate or concurrency of tenants keeps from starting now.',
     ({ row }) => (row.tenants === null ? undefined : row.activeLag - row.startableLag),
   ],
@@ -251,11 +259,12 @@ class Scraper {
         labels: { ...queueLabels(key), ...databaseLabel(database) },
         ids,
       })),
-      groups: groups.flatMap(row => {
-        const { database, key, name, group } = row
+      groups: groups.flatMap(({ database, key, name }) => {
         const tracker = trackerOf(database, key)
         const tracked = tracker?.streams.get(key)
-        if (tracker === undefined || tracked === undefined) return []
+        const row = tracked?.find(name)
+        if (tracker === undefined || tracked === undefined || row === undefined) return []
+        const { group } = row
         const figures = group.management && figuresOf(tracker.keyspace, key, name, group, now)
         const labels = {
           ...keyLabels(key, tracked.stream),
@@ -324,46 +333,51 @@ class Scraper {
     this.#choice = {
       stuck: stuck + partitions.stuck,
       omitted: partitions.groups.total - rows.length + partitions.streams.total - members.length,
-      groups: [...groups, ...rows],
+      groups: [...groups, ...rows].map(({ database, key, name }) => ({ database, key, name })),
       keys: chosen,
       ids,
     }
   }
 }
 
+function samplesOf<S extends { readonly labels: Labels }>(
+  families: readonly Family<S>[],
+  sources: readonly S[],
+): [string, Samples][] {
+  return families.map(([name, , figureOf]) => [
+    name,
+    sources.flatMap(source => {
+      const value = figureOf(source)
+      return value === undefined ? [] : [[source.labels, value] as const]
+    }),
+  ])
+}
+
+function figuresIn({ omitted, stuck, groups, queues, ids }: Scrape): Figures {
+  const samples = new Map([
+    ...samplesOf(OF_GROUPS, groups),
+    ...samplesOf(OF_QUEUES, queues),
+    ...samplesOf(OF_IDS, ids),
+  ])
+  return { omitted, stuck, samples }
+}
+
 export function exposeQueues(context: QueueMetricsContext): void {
   const { metrics } = context.ports
   const scraper = new Scraper(context)
-  let scrape: Scrape | null = null
+  let figures: Figures | null = null
   const read = new Set<string>()
-  /** The families of one scrape share their samples. A family that is read again begins the next scrape. */
-  const scrapeFor = (name: string): Scrape => {
-    if (scrape === null || read.has(name)) {
+  /** The families share one scrape. A family that is read again begins the next one. */
+  const scrapeFor = (name: string): Figures => {
+    if (figures === null || read.has(name)) {
       read.clear()
-      scrape = scraper.scrape()
+      figures = figuresIn(scraper.scrape())
     }
     read.add(name)
-    return scrape
+    return figures
   }
-  const expose = <S extends { readonly labels: Labels }>(
-    [name, help, figureOf]: Family<S>,
-    samplesOf: (scrape: Scrape) => readonly S[],
-  ): void =>
-    metrics.series({
-      ...{ name, help },
-      read() {
-        const samples: [Labels, number][] = []
-        for (const sample of samplesOf(scrapeFor(name))) {
-          const value = figureOf(sample)
-          if (value !== undefined) samples.push([sample.labels, value])
-        }
-        return samples
-      },
-    })
-  for (const [name, ...rest] of OF_GROUPS)
-    expose([`group_${name}`, ...rest], ({ groups }) => groups)
-  for (const family of OF_QUEUES) expose(family, ({ queues }) => queues)
-  for (const family of OF_IDS) expose(family, ({ ids }) => ids)
+  for (const [name, help] of [...OF_GROUPS, ...OF_QUEUES, ...OF_IDS])
+    metrics.series({ name, help, read: () => scrapeFor(name).samples.get(name) ?? [] })
   metrics.gauge({
     name: 'partition_series_omitted',
     help: 'Streams and groups of partitions for which node.queues.series_max leaves no room.',

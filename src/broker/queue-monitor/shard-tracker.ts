@@ -82,6 +82,7 @@ export class ShardTracker implements KeyCounter {
 
   count(record: KeyRecord, change: 1 | -1): void {
     if (record.value.type === 'stream') this.changes.changeBacklog(record.key)
+    if (change === -1 && this.streams.has(record.key)) this.#drop(record.key)
     if (!isQueue(this.keyspace, record)) return
     const { key, value } = record
     this.census.count(record, change)
@@ -91,12 +92,20 @@ export class ShardTracker implements KeyCounter {
     if (value.type !== 'stream') return
     if (change === 1) this.unworked.note(key)
     else this.unworked.forget(key)
-    if (this.streams.has(key) || (change === 1 && value.groups.size > 0)) this.changes.change(key)
+    if (change === 1 && value.groups.size > 0) this.changes.change(key)
     else if (change === -1) this.changes.forget(key)
   }
 
   reset(): void {
     this.census.reset()
+    this.revision += 1
+    for (const byKey of [this.streams, this.withProblems, this.#withDead]) byKey.clear()
+  }
+
+  /** A deleted stream must go before the next pass, since a full node needs its memory at once. */
+  #drop(key: string): void {
+    this.revision += 1
+    for (const byKey of [this.streams, this.withProblems, this.#withDead]) byKey.delete(key)
   }
 
   /** Brings all up to date with the changes before this call. */
@@ -177,14 +186,12 @@ export class ShardTracker implements KeyCounter {
 
   *#refreshStream(key: string, context: RefreshContext): Sliced {
     const stream = queueAt(this.keyspace, key)
-    this.revision += 1
     if (stream?.type !== 'stream' || stream.groups.size === 0) {
       this.unworked.note(key)
-      this.streams.delete(key)
-      this.withProblems.delete(key)
-      this.#withDead.delete(key)
+      this.#drop(key)
       return
     }
+    this.revision += 1
     let tracked = this.streams.get(key)
     if (tracked?.stream !== stream) {
       tracked = new TrackedStream(key, stream)
@@ -192,6 +199,7 @@ export class ShardTracker implements KeyCounter {
       this.unworked.forget(key)
     }
     yield* tracked.refresh(context)
+    if (this.streams.get(key) !== tracked) return
     // Sums that were made meanwhile are outdated too.
     this.revision += 1
     this.#dueAt = Math.min(this.#dueAt, tracked.dueAt)
