@@ -5,12 +5,13 @@ import type { Ms } from '../../base/types.ts'
 import { isError } from '../../machine/command.ts'
 import { addIds, idsOf } from '../../machine/queue-monitor/job-ids.ts'
 import { readerOf } from '../../machine/stream/commands/xreadgroup.ts'
-import { targetKeysOf } from '../../machine/stream/delivery/companions.ts'
-import { readNotes } from '../../machine/stream/delivery/notes.ts'
+import { companionOf, targetKeysOf } from '../../machine/stream/delivery/companions.ts'
+import { type Noted, readNotes } from '../../machine/stream/delivery/notes.ts'
 import { WORKERS } from '../../machine/stream/jobs/format.ts'
 import { JobQueue } from '../../machine/stream/jobs/job-queue.ts'
 import { WALKED_MAX } from '../../machine/stream/jobs/legacy/string-figures.ts'
 import { countsOf } from '../../machine/stream/jobs/listing.ts'
+import type { Stream } from '../../machine/stream/stream.ts'
 import type { QueueRecord } from './census.ts'
 import { sumOf } from './report.ts'
 import type { JobFigures } from './reports.ts'
@@ -31,18 +32,34 @@ export const NO_JOBS: JobFigures = {
   ...{ rate: 0, workers: 0, paused: false },
 }
 
+/** Whether `key` is where another stream puts its dead letters by default. */
+function isDeadLetterKey(key: string, { keyspace }: ShardTracker): boolean {
+  const at = `${key}:`.indexOf(':dead:', key.indexOf('}'))
+  if (at < 0) return false
+  const tagged = key.slice(0, at)
+  return [tagged.slice(1, -1), tagged].some(
+    owner =>
+      companionOf(owner, key.slice(at + 1)) === key && keyspace.inspect(owner)?.type === 'stream',
+  )
+}
+
+function lastNotesOf(stream: Stream): Noted | null {
+  const last = stream.length === 0 ? null : stream.orElse(() => stream.get(stream.topId()), null)
+  return last && readNotes(last)
+}
+
 /**
  * A queue that has only delayed jobs has no stream yet, so the stream where they wait stands for it.
  *
  * @returns the name of the queue that the record stands for; null: none
  */
 export function jobQueueOf({ key, value }: QueueRecord, tracker: ShardTracker): string | null {
-  if (value.type !== 'stream') return null
-  if (isSetUpQueue(value) || tracker.unworked.isListed(key)) return key
+  if (value.type !== 'stream' || isDeadLetterKey(key, tracker)) return null
+  if (tracker.unworked.isListed(key)) return key
+  // A restore can leave the state of a queue in a stream of dead or delayed jobs, which their notes give away.
+  if (isSetUpQueue(value) && (value.groups.has(WORKERS) || lastNotesOf(value) === null)) return key
   const absent = targetKeysOf(key).filter(target => tracker.keyspace.inspect(target) === null)
-  if (absent.length === 0 || value.length === 0) return null
-  const last = value.orElse(() => value.get(value.topId()), null)
-  const noted = last && readNotes(last)
+  const noted = absent.length === 0 ? null : lastNotesOf(value)
   if (noted === null || likenessOf(noted.own) === 'other') return null
   return absent.find(target => target === noted.notes.get('@key')) ?? null
 }

@@ -3,6 +3,8 @@ import { test } from 'node:test'
 import { LEVELS } from '../../../../src/base/level.ts'
 import { partitionKeysOf } from '../../../../src/base/partitions.ts'
 import { isError } from '../../../../src/machine/command.ts'
+import { queueStateOf } from '../../../../src/machine/stream/jobs/queue-state.ts'
+import type { Stream } from '../../../../src/machine/stream/stream.ts'
 import { QueueRig } from './rig.ts'
 
 class JobsRig extends QueueRig {
@@ -138,4 +140,24 @@ test('a worker counts once, for as long as it waits, and not after it has left',
   worker.close()
   rig.pass(11)
   assert.equal(workers(), 0)
+})
+
+test('a stream of dead jobs is no queue, whoever reads it', () => {
+  const rig = new JobsRig()
+  rig.fill('q')
+  rig.fill('{shop}:dead:letters')
+  rig.run('XGROUP CFGSET q audit DEADLETTER {q}:graves')
+  rig.run(`XNACK q audit FATAL IDS 1 ${rig.take('q', 'audit')}`)
+  rig.run(
+    'XGROUP CREATE {q}:dead:audit workers 0',
+    'XGROUP CFGSET {q}:dead:audit workers LEASE 999',
+  )
+  for (const key of ['{q}:dead:workers', '{q}:graves', '{q}:later']) {
+    rig.run(`XGROUP CREATE ${key} notices 0`)
+    // A restore leaves this state in a stream that has a group and has carried journals.
+    queueStateOf(rig.shard().machine.keyspace.inspect(key) as Stream)
+  }
+  assert.deepEqual(rig.names(), ['q', '{shop}:dead:letters'])
+  rig.run('XTRIM {q}:dead:workers MAXLEN 0')
+  assert.deepEqual(rig.names(), ['q', '{shop}:dead:letters'])
 })
