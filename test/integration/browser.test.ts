@@ -100,25 +100,25 @@ test(
     const sample = /```html\n([\s\S]*?)```/.exec(
       readFileSync(join(ROOT, 'docs/reference/http.md'), 'utf8'),
     )?.[1]
-    assert.ok(sample?.includes('http://127.0.0.1:7301/v1/streams/orders'))
+    assert.ok(sample?.includes('[7301, 7302, 7303]'))
     for (const key of KEYS) {
-      const page = (sample ?? '').replace(
-        'http://127.0.0.1:7301/v1/streams/orders',
-        `${streams(1)}/${key}`,
-      )
-      // The script acts as a person would, who also reloads the page if a shard was electing its leader (503).
+      // The first port has no node, so the page has to go on to the second.
+      const page = (sample ?? '')
+        .replace('[7301, 7302, 7303]', `[${pagePort}, ${base + 301}]`)
+        .replace('/streams/orders', `/streams/${key}`)
+      // The script acts as a person would, who presses the button again until the entry is added.
       pages.set(
         `/${key}`,
         `${page}<script>
         const report = text => fetch('/report', { method: 'POST', body: '${key} ' + text })
-        const reload = why => report(why).finally(() => setTimeout(() => location.reload(), 1000))
         const list = document.querySelector('#orders')
         new MutationObserver(() => report(list.firstChild.textContent)).observe(list, { childList: true })
-        events.onerror = () => events.readyState === EventSource.CLOSED && reload('events refused')
-        document.querySelector('#add').onclick().then(
-          ({ status }) => (status === 503 ? reload(status) : report(status)),
-          reload,
+        const again = why => report(why).finally(() => setTimeout(press, 1000))
+        const press = () => document.querySelector('#add').onclick().then(
+          ({ status }) => (status === 201 ? report(status) : again(status)),
+          again,
         )
+        press()
       </script>`,
       )
     }

@@ -39,12 +39,16 @@ const HEADERS_BY_STATUS: Readonly<Record<number, Readonly<Record<string, string>
 /** Browsers answer `Basic` with a dialog of their own, which a page with a login form does not want. */
 const SCRIPT_CHALLENGE = { 'www-authenticate': 'Bearer realm="slotcast"' }
 
+/** A shard without a leader advises a delay too, but with another code. */
+export function isOverQuota(reply: ErrorReply): reply is ErrorReply & { readonly retryMs: number } {
+  return reply.retryMs !== undefined && reply.text.startsWith('TRYAGAIN ')
+}
+
 export function httpErrorOf(reply: ErrorReply, request: IncomingMessage): HttpError {
   const { socket, url } = request
   const [code = '', , address = ''] = reply.text.split(' ')
-  const { retryMs } = reply
-  if (retryMs !== undefined) {
-    const headers = { 'retry-after': String(Math.ceil(retryMs / 1000)) }
+  if (isOverQuota(reply)) {
+    const headers = { 'retry-after': String(Math.ceil(reply.retryMs / 1000)) }
     return { status: 429, headers, error: reply.text }
   }
   const status = STATUS_BY_CODE[code] ?? 400

@@ -14,8 +14,11 @@ export function decodeName(part: string): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
+/** origins.ts adds this parameter to every request of a page from another origin. */
+const PASS = 'pass'
+
 export class QueryString {
-  readonly #pairs: readonly (readonly [name: string, value: string])[]
+  #pairs: readonly (readonly [name: string, value: string])[]
 
   /** @param search what follows the `?` */
   constructor(search: string) {
@@ -30,6 +33,24 @@ export class QueryString {
     return this.#pairs
       .filter(([other]) => other === name)
       .map(([, value]) => decodeName(value.replaceAll('+', ' ')))
+  }
+
+  remove(name: string): void {
+    this.#pairs = this.#pairs.filter(([other]) => other !== name)
+  }
+
+  /**
+   * A misspelt filter would match everything, so a route refuses all but its `known` parameters.
+   *
+   * @param hints what to do instead, by the name of a parameter
+   * @returns the error; null: there is none
+   */
+  refusal(known: readonly string[], hints?: ReadonlyMap<string, string>): string | null {
+    const [name] =
+      this.#pairs.find(([other]) => other !== '' && other !== PASS && !known.includes(other)) ?? []
+    if (name === undefined) return null
+    const takes = known.length === 0 ? 'it has no parameters' : `it takes ${known.join(', ')}`
+    return `this route takes no ${name} in its query: ${hints?.get(name) ?? takes}`
   }
 
   /** The first value as UTF-8; null: there is none. */

@@ -64,6 +64,7 @@ function fullPath(path: string, query: QueryString): string | null {
   const [, stream, ack] = SHORT_FORM.exec(path) ?? []
   if (stream === undefined) return path
   const [group] = query.all('group')
+  query.remove('group')
   if (group === undefined || group.length === 0) return ack === undefined ? path : null
   return `${stream}/groups/${segmentOf({ base64: group.toString('base64') })}/${ack ?? 'events'}`
 }

@@ -301,9 +301,12 @@ export class HttpServer {
 
   #route(incoming: AuthenticatedRequest): void {
     const { request, response } = incoming
-    const match = PAGES.has(pathOf(request)) ? null : route(request.method, request.url)
-    if (match === null) this.#show(incoming)
-    else if ('error' in match) {
+    const match = route(request.method, request.url)
+    if (PAGES.has(pathOf(request)) || match === null) {
+      const refusal = match !== null && 'query' in match ? match.query.refusal([]) : null
+      if (refusal === null) this.#show(incoming)
+      else refuse(response, 400, refusal)
+    } else if ('error' in match) {
       request.resume()
       refuse(response, match.status, match.error, match.headers)
     } else if (isStreamOperation(match.id)) this.#streams.serve(incoming, match)

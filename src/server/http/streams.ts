@@ -28,13 +28,18 @@ const JSON_TYPE = 'application/json; charset=utf-8'
 /** EventSource sends it when it reconnects. */
 const LAST_ID = 'last-event-id'
 
-const OPERATIONS = ['appendEntry', 'ackEntries', 'tailStream', 'consumeGroup'] as const
+/** These operations carry the traffic of applications and load no library, so they cannot ask their schemas. */
+export const STREAM_QUERIES = {
+  appendEntry: ['id', 'maxlen', 'forward'],
+  ackEntries: ['forward'],
+  tailStream: ['after', 'forward'],
+  consumeGroup: ['after', 'forward', 'consumer', 'prefetch', 'claim_min_idle', 'create'],
+} as const
 
-/** The operations that carry the traffic of applications. They load no library. */
-export type StreamOperation = (typeof OPERATIONS)[number]
+export type StreamOperation = keyof typeof STREAM_QUERIES
 
 export function isStreamOperation(id: OperationId): id is StreamOperation {
-  return OPERATIONS.includes(id as StreamOperation)
+  return Object.hasOwn(STREAM_QUERIES, id)
 }
 
 export class StreamRoutes {
@@ -50,6 +55,12 @@ export class StreamRoutes {
 
   serve(incoming: AuthenticatedRequest, match: Match): void {
     const { request, response } = incoming
+    const refusal = match.query.refusal(STREAM_QUERIES[match.id as StreamOperation])
+    if (refusal !== null) {
+      request.resume()
+      refuse(response, 400, refusal)
+      return
+    }
     if (match.id === 'tailStream' || match.id === 'consumeGroup') {
       request.resume()
       this.#events(incoming, match)

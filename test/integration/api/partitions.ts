@@ -72,12 +72,15 @@ test('a partitioned queue has one list of consumers, pending entries and dead le
 test('what does not fit partitions says what to do, and changes nothing', async () => {
   await stage.setUser('lists', '+del', '+llen', '~*')
   await stage.setUser('old', '+@all', '-xjob', '~*')
-  const query = { forward: true, consumer: 'c' }
+  const query = { forward: true }
   const rate = { count: 1, perMs: 1_000 }
   for (const [refusal, expected] of [
     [api.refusal('appendEntry', { params, query, body: { a: 1 } }), /^409 büro .*POST .*jobs$/],
     [api.refusal('tailStream', { params, query }), /^409 .*one partition/],
-    [api.refusal('consumeGroup', { params, query }), /^409 .*one partition/],
+    [
+      api.refusal('consumeGroup', { params, query: { ...query, consumer: 'c' } }),
+      /^409 .*one partition/,
+    ],
     [api.refusal('listEntries', { params }), /^409 .*one partition/],
     [api.refusal('trimStream', { params, body: { maxLength: 0 } }), /^409 .*retentionMs/],
     [api.refusal('getList', { params }), /^409 .*as a whole/],

@@ -5,7 +5,7 @@ import { ShardsDown } from '../../../api/partial.ts'
 import { PartsRefused } from '../../../api/parts.ts'
 import { RemedyRefused } from '../../../api/remedies.ts'
 import { type ErrorReply, internalError } from '../../../machine/replies/reply.ts'
-import { type HttpError, httpErrorOf } from '../http-error.ts'
+import { type HttpError, httpErrorOf, isOverQuota } from '../http-error.ts'
 
 /** A command has answered an error. */
 export class CommandFault extends Error {
@@ -40,7 +40,7 @@ export function isTooLarge(error: unknown): boolean {
 /** Whether a node or a leader could not answer. A quota is another matter. */
 export function isUnavailable(error: unknown): boolean {
   if (!(error instanceof CommandFault)) return false
-  return error.reply.retryMs === undefined && UNAVAILABLE.test(error.message)
+  return !isOverQuota(error.reply) && UNAVAILABLE.test(error.message)
 }
 
 /** @throws `error` if it is a bug */

@@ -16,7 +16,7 @@ export function paramsOf({ params }: Operation, match: Match): unknown {
   return params && fromWords(params, name => [match.params.get(name) as Buffer])
 }
 
-/** Other routes take a filter in the query. These would ignore it, and so change the jobs of all tenants. */
+/** Other routes take a filter in the query. These tell where it belongs instead. */
 const WITHOUT_FILTER: Partial<Record<OperationId, string>> = {
   addJobs: 'give each job its tenant in the body',
   configureJobQueue: 'use queue/tenants for one tenant',
@@ -27,11 +27,12 @@ const WITHOUT_FILTER: Partial<Record<OperationId, string>> = {
 }
 const FILTER_NAMES = ['tenant', 'idPrefix', 'errorContains', 'parked']
 
-/** Parameters that the schema does not have are ignored, except a filter. @throws HttpFault */
+/** @throws HttpFault */
 export function queryOf({ query }: Operation, match: Match): unknown {
   const hint = WITHOUT_FILTER[match.id]
-  const stray = hint && FILTER_NAMES.find(name => match.query.all(name).length > 0)
-  if (stray) throw new HttpFault(400, `this route takes no ${stray} in its query: ${hint}`)
+  const hints = new Map(hint === undefined ? [] : FILTER_NAMES.map(name => [name, hint]))
+  const refusal = match.query.refusal(Object.keys(query?.shape ?? {}), hints)
+  if (refusal !== null) throw new HttpFault(400, refusal)
   return query && fromWords(query, name => match.query.all(name))
 }
 

@@ -5,11 +5,13 @@ import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { after, before, beforeEach, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { OPERATIONS } from '../../../../src/api/operations.ts'
 import { Argv } from '../../../../src/base/argv.ts'
 import { limits } from '../../../../src/base/limits.ts'
 import { slotOf } from '../../../../src/base/slot.ts'
 import type { Reply } from '../../../../src/machine/replies/reply.ts'
 import { HttpServer } from '../../../../src/server/http/server.ts'
+import { STREAM_QUERIES, type StreamOperation } from '../../../../src/server/http/streams.ts'
 import { systemClock } from '../../../../src/system/ports.ts'
 import { quiet } from '../../../support/logger.ts'
 import { until } from '../../../support/until.ts'
@@ -260,6 +262,23 @@ test('a node that does not lead the stream redirects to its leader', async () =>
   assert.equal(watched.headers.get('location'), `${to}/events?after=0`)
 })
 
+test('a shard without a leader is answered 503', async () => {
+  const elsewhere = keyOf(false)
+  const leaders = new Map(rig.leaders)
+  rig.leaders.clear()
+  const answers = await Promise.all([post(elsewhere, { n: 1 }), fetch(url(`${elsewhere}/events`))])
+  for (const [shard, leader] of leaders) rig.leaders.set(shard, leader)
+  for (const answer of answers) {
+    assert.deepEqual([answer.status, answer.headers.get('retry-after')], [503, '1'])
+    assert.match(await answer.text(), /CLUSTERDOWN/)
+  }
+})
+
+test('the routes take the parameters that their schemas describe', () => {
+  for (const [id, names] of Object.entries(STREAM_QUERIES))
+    assert.deepEqual(names, Object.keys(OPERATIONS[id as StreamOperation].query.shape))
+})
+
 test('an event stream ends with `moved` when the stream gets another leader', async () => {
   const events = await Events.open(`${key}/events`)
   await sleep(20)
@@ -302,6 +321,9 @@ const WRONG: readonly (readonly [string, string, string, unknown, number, RegExp
   ['an invalid ID', 'POST', 'KEY?id=x', { a: 1 }, 400, /Invalid stream ID/],
   ['an invalid ID to begin after', 'GET', 'KEY/events?after=x', null, 400, /Invalid stream ID/],
   ['an invalid length', 'POST', 'KEY?maxlen=x', { a: 1 }, 400, /maxlen/],
+  ['a misspelt length', 'POST', 'KEY?maxLen=1', { a: 1 }, 400, /no maxLen .*id, maxlen, forward/],
+  ['a filter of events', 'GET', 'KEY/events?after=0&endpoint=a', null, 400, /no endpoint in/],
+  ['a second group', 'POST', 'KEY/groups/g/ack?group=h', ['1-0'], 400, /no group in/],
   ['no consumer', 'POST', 'KEY/groups/g/events', null, 400, /consumer/],
   ['a prefetch of 0', 'POST', 'KEY/groups/g/events?consumer=c&prefetch=0', null, 400, /prefetch/],
   ['a missing group', 'POST', 'KEY/groups/g/events?consumer=c', null, 404, /NOGROUP/],
