@@ -56,6 +56,7 @@ import { listTenants, type TenantList, type TenantsRequest } from './tenant-list
 import { Announcers } from './work/announcer.ts'
 import { Backlogs } from './work/backlog.ts'
 import { openFault, type WorkClient, type WorkOpen } from './work/frames.ts'
+import { ResentJobs } from './work/large-jobs.ts'
 import { type LastAttemptWait, type Overrun, WorkSession } from './work/work-session.ts'
 
 export type { Done, JobList, QueueDescription, Redriven }
@@ -92,6 +93,7 @@ export class JobService {
   readonly #workers = new Set<WorkSession>()
   readonly #backlogs = new Backlogs()
   readonly #announcers = new Announcers()
+  readonly #resent = new ResentJobs()
   readonly courier: Courier
 
   /** @param node stands for this node, when it acts on its own */
@@ -118,6 +120,7 @@ export class JobService {
       sessions: this.#workers,
       backlogs: this.#backlogs,
       announcers: this.#announcers,
+      resent: this.#resent,
     }
     const fault = openFault(open, this.#level)
     if (fault !== null) return this.#unlessStarting(fault)

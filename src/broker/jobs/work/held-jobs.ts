@@ -19,6 +19,7 @@ import { Attempt, type CancelReason, markOf, oldestFirst } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
 import type { ReadEntry, ReadSlice } from './job-reader.ts'
 import { JobSeries, splitToken } from './job-series.ts'
+import { bytesOfJob, LARGE_JOB_BYTES, type ResentJobs, undelivered } from './large-jobs.ts'
 import type { LinkHost } from './link.ts'
 import { isAck } from './outcome-sender.ts'
 import { sharedLimitOf, timeoutIn } from './series-fit.ts'
@@ -48,6 +49,14 @@ const needsStepErrors = fail(
   'A job has the recorded error of a step, so it waits for a worker whose library is of release 0.7 or later',
 )
 
+/** The way to the worker. */
+export type Outbox = {
+  /** The next frame. */
+  frame(): NodeFrame
+  send(): void
+  readonly resent: ResentJobs
+}
+
 export class HeldJobs {
   /** A job is missing from this map while it belongs to a series. */
   readonly byToken = new TurnoverMap<string, Attempt>()
@@ -56,7 +65,7 @@ export class HeldJobs {
   readonly #commands: JobCommands
   readonly #reportsStarts: boolean
   readonly #queues: readonly WorkedQueue[]
-  readonly #out: () => NodeFrame
+  readonly #outbox: Outbox
   readonly #keyOf: (origin: string) => string
   readonly #takesSeries: boolean
   readonly #takesFullSeries: boolean
@@ -65,16 +74,16 @@ export class HeldJobs {
   #inSeries = 0
   #marks: number
   #lastAttempt: Attempt | null = null
+  #hasSentLarge = false
 
-  /** @param out the next frame to the worker */
-  constructor({ commands, open }: LinkHost, queues: readonly WorkedQueue[], out: () => NodeFrame) {
+  constructor({ commands, open }: LinkHost, queues: readonly WorkedQueue[], outbox: Outbox) {
     this.#reportsStarts = open.reportsStarts === true
     this.#takesSeries = open.takesSeries === true
     this.#takesFullSeries = open.takesFullSeries === true
     this.#keyOf = keyMakerOf(latin1Of(open.group), commands.caller.database)
     this.#commands = commands
     this.#queues = queues
-    this.#out = out
+    this.#outbox = outbox
     this.#marks = commands.ports.random.below(2 ** 30)
   }
 
@@ -112,7 +121,7 @@ export class HeldJobs {
 
   /** @param hasCapacity false: the job goes back @returns whether the worker gets it */
   deliver(
-    { location, link, sender }: WorkedStream,
+    { location, link, sender, reader }: WorkedStream,
     read: ReadEntry,
     hasCapacity: boolean,
   ): boolean {
@@ -143,6 +152,16 @@ export class HeldJobs {
       sender.add(attempt, FOR_ANOTHER, () => {})
       return false
     }
+    const bytes = bytesOfJob(read.fields)
+    const isLarge = bytes > LARGE_JOB_BYTES
+    // Only the first large job of a call is to blame, since the later ones are lost with it.
+    const isSuspect = isLarge && reader.phase === 'resume' && !this.#hasSentLarge
+    if (isSuspect && !this.#outbox.resent.mayResend(link, read)) {
+      const outcome = undelivered(bytes)
+      link.warn(`job ${attempt.entry} has failed: ${outcome.reason}`)
+      sender.add(attempt, outcome, () => {})
+      return false
+    }
     attempt.renewedAt = clock.monotonic()
     this.#hold(attempt, timeoutMs)
     const { token, entry } = attempt
@@ -152,7 +171,8 @@ export class HeldJobs {
     if (known.id !== undefined && id.includes('\ufffd'))
       fields.push({ name: Buffer.from(JOB_FIELDS.id), value: known.id })
     const delivery = Math.min(Number(read.delivery), DELIVERY_MAX)
-    this.#out().jobs.push({
+    if (isLarge) this.#outbox.send()
+    this.#outbox.frame().jobs.push({
       token,
       queue: link.name,
       entry: entryIn(link.partition, entry),
@@ -165,6 +185,8 @@ export class HeldJobs {
       fields,
       timeoutMs: limitMs,
     })
+    if (isLarge) this.#outbox.send()
+    this.#hasSentLarge ||= isLarge
     return true
   }
 
@@ -174,7 +196,8 @@ export class HeldJobs {
     if (!this.#takesSeries || !this.#commands.knowsSeries || this.#series.size >= SERIES_MAX)
       return false
     const timeoutMs = sharedLimitOf(slice, read.timeoutMs, this.#takesFullSeries)
-    if (timeoutMs === null || read.runsAlone) return false
+    if (timeoutMs === null || read.runsAlone || slice.to - slice.lastAt > LARGE_JOB_BYTES)
+      return false
     if (this.count + sender.count === 0) link.newestHeld = MIN_ID
     // After a seek, the worker may still have earlier attempts of these jobs.
     if (compareIds(idIn(slice, 0), link.newestHeld) <= 0) return false
@@ -191,7 +214,7 @@ export class HeldJobs {
     this.#series.set(series.pattern, series)
     this.#inSeries += slice.count
     const entry = entryIn(link.partition, `${slice.ms}-*`)
-    this.#out().jobs.push({
+    this.#outbox.frame().jobs.push({
       token: series.pattern,
       queue: link.name,
       entry,
@@ -332,7 +355,7 @@ export class HeldJobs {
     }
     if (attempt.cancelled !== null || !this.byToken.has(token)) return
     attempt.cancelled = { reason, at: this.#commands.ports.clock.monotonic() }
-    this.#out().cancelled.push({ token, reason })
+    this.#outbox.frame().cancelled.push({ token, reason })
   }
 
   /** @param freshMs a younger lease is left alone */
@@ -362,7 +385,7 @@ export class HeldJobs {
   finish(token: string, given: Outcome): boolean {
     const attempt = this.#find(token)
     if (attempt === undefined) return false
-    const confirm = (): void => void this.#out().confirmed.push(token)
+    const confirm = (): void => void this.#outbox.frame().confirmed.push(token)
     const reason = attempt.cancelled?.reason
     // Work that was done counts even after its lease, unless the job runs again (delivery/fence.ts).
     const counts = attempt.isLeased || (reason === 'lost' && isAck(given) && !attempt.lacksCell)
@@ -383,7 +406,7 @@ export class HeldJobs {
     for (let seq = first; seq < first + count;) {
       const taken = series?.countFrom(seq, first + count - seq) ?? 0
       const tokens = { pattern, first: seq, count: taken || 1 }
-      const confirm = (): void => void this.#out().confirmedSeries.push(tokens)
+      const confirm = (): void => void this.#outbox.frame().confirmedSeries.push(tokens)
       if (series !== undefined && taken > 0) {
         const attempt = this.#take(series, seq, taken)
         this.#streamOf(attempt).sender.add(attempt, DONE, confirm, taken)

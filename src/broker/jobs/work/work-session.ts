@@ -26,6 +26,7 @@ import {
 } from './frames.ts'
 import { HeldJobs } from './held-jobs.ts'
 import { countOf, type ReadJobs } from './job-reader.ts'
+import type { ResentJobs } from './large-jobs.ts'
 import { BULK_JOBS } from './link.ts'
 import { ReadScheduler } from './read-scheduler.ts'
 import { type QueueHost, WorkedQueue, type WorkedStream } from './worked-queue.ts'
@@ -95,6 +96,7 @@ export class WorkSession implements QueueHost, CellHost {
       readonly sessions: Set<WorkSession>
       readonly backlogs: Backlogs
       readonly announcers: Announcers
+      readonly resent: ResentJobs
     },
   ) {
     const worker =
@@ -106,7 +108,11 @@ export class WorkSession implements QueueHost, CellHost {
     this.backlogs = shared.backlogs
     this.announcers = shared.announcers
     this.#queues = open.queues.map((_, i) => new WorkedQueue(this, i, open.keys?.[i]))
-    this.#held = new HeldJobs(this, this.#queues, () => this.#out())
+    this.#held = new HeldJobs(this, this.#queues, {
+      frame: () => this.#out(),
+      send: () => this.#send(),
+      resent: shared.resent,
+    })
     this.#scheduler = new ReadScheduler(this, this.#queues, this.#held)
     this.#held.adopt(open.held)
     this.isFirstCall = !open.resumes && open.held.length === 0
