@@ -70,7 +70,8 @@ export const LIMITS_TEXT = `## Limits
 | --- | --- | --- |
 ${ROWS.map(row => `| ${row.join(' | ')} |\n`).join('')}
 Each disconnect is logged with its reason, and counted in \`INFO stats\` and in the metrics \`clients_unread_cut_total\`
-and \`clients_received_cut_total\`.
+and \`clients_received_cut_total\`. Over gRPC, the node [resets calls](grpc.md#limits) instead, and logs at most one a second for
+each connection that has sent too much.
 
 The limit for a value is fixed, unlike Redis' \`proto-max-bulk-len\`, because a command is replicated as one log entry and
 a huge one would block other clients and heartbeats. Store larger objects elsewhere, or split them.

@@ -109,6 +109,11 @@ export class MessageReader {
     return this.#flag === 1
   }
 
+  /** A message has begun and is not whole. It holds once `next` has returned null. */
+  get isInMessage(): boolean {
+    return this.#length >= 0 || this.#partial !== null
+  }
+
   /** Memory of an incomplete message. */
   get heldBytes(): number {
     return this.#partial?.length ?? 0

@@ -17,6 +17,12 @@ type Counted = {
   readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null
 }
 
+/** Whether output waits because the system has no room for it. */
+export function isBackedUp(socket: Socket): boolean {
+  const { _handle: handle } = socket as Socket & Counted
+  return (handle?.writeQueueSize ?? 0) > 0
+}
+
 /** Sends a ping. `done` gets an error if there will be no answer. */
 type Ping = (done: (error: Error | null, ms: number) => void) => void
 

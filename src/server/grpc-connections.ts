@@ -42,6 +42,8 @@ export type AdmitClient<C> = (
 
 /** How many times signs of life are checked between the first ping and the end of a silent connection. */
 const CHECKS = 8
+/** grpc-web begins alike, but its client could not read the status of a call that was executed. */
+const CONTENT_TYPE = /^application\/grpc($|[+;])/
 const UINT32_MAX = 2 ** 32 - 1
 /** Node.js would end a connection, with all of its calls, for what is ordinary in gRPC. */
 const SESSION_LIMITS = {
@@ -118,7 +120,7 @@ export class GrpcConnections<C> {
     session.on('stream', (stream, headers) => {
       stream.on('error', () => {})
       const { ':method': method, 'content-type': type = '' } = headers
-      if (method === 'POST' && type.startsWith('application/grpc')) call(stream, headers, client)
+      if (method === 'POST' && CONTENT_TYPE.test(type)) call(stream, headers, client)
       else stream.respond({ ':status': 415 }, { endStream: true })
     })
     const connection = { client, socket, session, liveness }
@@ -178,4 +180,14 @@ export function refuse(
   stream.respond({ ...answer, ...statusHeaders(refusal) }, { endStream: true })
   // What the client still sends is dropped. Unread, it would keep the stream open.
   stream.resume()
+  stopRequest(stream)
+}
+
+/** Follows a status. A client that has not closed its side would keep the stream open and counted. */
+export function stopRequest(stream: ServerHttp2Stream): void {
+  if (stream.readableEnded) return
+  // Node.js hands trailers to HTTP/2 in an immediate of its own, and the reset must come after them.
+  setImmediate(() => {
+    if (stream.state.remoteClose === 0) stream.close()
+  })
 }

@@ -96,6 +96,21 @@ export class UploadWindow {
     stream.once('close', () => this.#paused.delete(stream))
   }
 
+  /** Gives back at once what a call holds that was cut off. */
+  forget(stream: Http2Stream): void {
+    if (this.#paused.delete(stream) && this.#backlogBytes > 0) this.#countBacklog()
+  }
+
+  #countBacklog(): number {
+    let backlog = 0
+    for (const stream of this.#paused) backlog += Math.max(0, stream.readableLength - WINDOW_BYTES)
+    const more = backlog - this.#backlogBytes
+    // The budget may cut a call off, which counts again.
+    this.#backlogBytes = backlog
+    this.#share.take(more)
+    return this.#backlogBytes
+  }
+
   /** Measures the round trip, and stands in for the updates that a wide window leaves out. */
   #ping(now: number): void {
     const sinceMs = now - this.#pingedAt
@@ -126,10 +141,7 @@ export class UploadWindow {
 
   /** Counts the backlog, and shrinks a window that has too much of it or is not used. */
   #check(): void {
-    let backlog = 0
-    for (const stream of this.#paused) backlog += Math.max(0, stream.readableLength - WINDOW_BYTES)
-    this.#share.take(backlog - this.#backlogBytes)
-    this.#backlogBytes = backlog
+    const backlog = this.#countBacklog()
     const { destroyed, pendingSettingsAck } = this.#session
     let wanted = destroyed || backlog > this.#bytes ? 0 : this.#bytes
     const now = performance.now()

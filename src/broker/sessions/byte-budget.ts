@@ -2,7 +2,7 @@
 //
 // There are two budgets: bytes that clients sent and the node keeps, and bytes that clients have not read yet. Each
 // client has a share of both. When a budget is exceeded, the client with the largest share is cut off, then the next.
-// So clients with small shares are safe.
+// So clients with small shares are safe. A share that stands for several clients gives up only one of them at a time.
 
 import type { Counter } from '../../base/metrics.ts'
 
@@ -14,6 +14,8 @@ export const UNREAD_CUTS = 'clients_unread_cut_total'
 export class BudgetShare {
   readonly #budget: ByteBudget
   readonly #cut: (reason: string) => void
+  /** Cuts off a part of the share and gives its bytes back. @returns false: no part is left, so the whole must go */
+  shed: ((reason: string) => boolean) | null = null
   bytes = 0
   /** The client is gone. Its share is 0 from now on, whatever is still counted for it. */
   closed = false
@@ -45,6 +47,7 @@ export class BudgetShare {
 
   /** Cuts the client off. Called by the budget. */
   cut(reason: string): void {
+    if (this.shed?.(reason) === true) return
     this.#cut(reason)
     this.close()
   }

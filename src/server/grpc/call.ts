@@ -5,7 +5,7 @@
 // A message is read only with a permit (broker/sessions/intake.ts).
 
 import { EventEmitter } from 'node:events'
-import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
 import type { Writable } from 'node:stream'
 import { status as codes } from '@grpc/grpc-js'
 import { assert } from '../../base/assert.ts'
@@ -25,7 +25,7 @@ import {
 } from '../../grpc/grpc-message.ts'
 import { internalError } from '../../machine/replies/reply.ts'
 import { type ClientLiveness, PING_BYTES } from '../client-liveness.ts'
-import { refuse } from '../grpc-connections.ts'
+import { refuse, stopRequest } from '../grpc-connections.ts'
 import { MessagePermit } from '../message-permit.ts'
 import { type UploadWindow, WINDOW_BYTES } from '../upload-window.ts'
 import { TooManyParts } from './field-limit.ts'
@@ -79,9 +79,15 @@ export type CallClient = {
   readonly faults: Pick<Faults, 'survive'>
   /** Paces large output. Null: it is written at once. */
   readonly liveness: ClientLiveness | null
+  /** The calls that count in `share`. Absent: the budget cuts none of them off. */
+  readonly calls?: Set<CountedCall>
+  /** A call was reset with `bytes` of output, which a write that has begun may still keep. */
+  dropped?(bytes: number): void
   /** Closes the connection at once, with all of its calls. */
   end(): void
 }
+
+export type CountedCall = Pick<ServerCall<unknown, unknown>, 'heldBytes' | 'cut'>
 
 type Events<Q> = {
   /** A message, which the handler may keep until it calls `resume`. */
@@ -122,6 +128,8 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   #isHalfClosed = false
   /** The status is sent, or is sent after the last message. */
   #isEnded = false
+  /** The call counts nothing any more. */
+  #isUncounted = false
   /** Bytes of messages that the handler may still keep. */
   #keptBytes = 0
   /** Bytes of messages that the client had not read when the call ended. */
@@ -172,8 +180,9 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     stream.on('aborted', () => this.#close())
     stream.on('close', () => {
       this.#close()
-      client.share.take(-this.#countedBytes)
+      this.#uncount()
     })
+    client.calls?.add(this)
     this.#count()
     const timeout = headers['grpc-timeout'] as string | undefined
     if (timeout !== undefined) this.#deadline = this.#endAfter(timeout)
@@ -209,6 +218,44 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#client.end()
   }
 
+  /** The memory that `cut` gives back to the budget. */
+  get heldBytes(): number {
+    return this.#countedBytes + Math.max(0, this.#stream.readableLength - WINDOW_BYTES)
+  }
+
+  /** Resets the call and drops its messages. The connection stays, since a proxy may share it among clients. */
+  cut(): void {
+    if (this.#isUncounted) return
+    this.#isEnded = true
+    this.#uncount()
+    // The broker or HTTP/2 may be in the middle of this call, or of another one.
+    setImmediate(() => {
+      const unsent = this.#unsentBytes
+      this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM)
+      this.#stream.destroy()
+      if (unsent > 0) this.#client.dropped?.(unsent)
+    })
+  }
+
+  #uncount(): void {
+    if (this.#isUncounted) return
+    this.#isUncounted = true
+    const { calls, share, window } = this.#client
+    calls?.delete(this)
+    share.take(-this.#countedBytes)
+    window?.forget(this.#stream)
+  }
+
+  get #unsentBytes(): number {
+    return Math.max(this.#stream.writableLength, this.#output.writableLength)
+  }
+
+  /** Sends the headers of the answer, unless they are sent. */
+  respond(): void {
+    if (!this.#isEnded && !this.isOver && !this.#stream.headersSent)
+      this.#stream.respond(ANSWER, ANSWER_OPTIONS)
+  }
+
   /** There is no room for messages until `drain`. */
   get isFull(): boolean {
     return this.#output.writableNeedDrain
@@ -224,7 +271,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   writePrefixed(bytes: Buffer, written?: () => void): boolean {
     const stream = this.#stream
     if (this.#isEnded || this.isOver) return false
-    if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
+    this.respond()
     const { liveness } = this.#client
     if (liveness !== null && this.#output === stream) {
       if (liveness.isFull || stream.writableLength + bytes.length > PING_BYTES)
@@ -256,12 +303,15 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     else {
       if (!stream.headersSent) stream.respond(ANSWER, ANSWER_OPTIONS)
       const trailers = refusal === undefined ? OK : statusHeaders(refusal)
-      stream.once('wantTrailers', () => stream.sendTrailers(trailers))
+      stream.once('wantTrailers', () => {
+        stream.sendTrailers(trailers)
+        stopRequest(stream)
+      })
       this.#output.end()
     }
     // What the client still sends is dropped.
     stream.resume()
-    const unread = Math.max(stream.writableLength, this.#output.writableLength)
+    const unread = this.#unsentBytes
     if (isCounted || unread === 0) return
     this.#unreadBytes = unread
     this.#count()
@@ -303,6 +353,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
   }
 
   #stopReading(): void {
+    if (this.#isUncounted) return
     this.#stream.pause()
     this.#client.window?.watch(this.#stream)
   }
@@ -369,7 +420,8 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     this.#count()
     if (!this.#isHalfClosed || this.#isStill) return
     this.#isHalfClosed = false
-    this.#emitSafely('end')
+    if (!reader.isInMessage) this.#emitSafely('end')
+    else this.#giveUp({ code: codes.INTERNAL, details: 'the call ends inside a message' })
   }
 
   #receive(bytes: Buffer): void {
@@ -445,10 +497,10 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     return setTimeout(() => this.#giveUp(refusal), ms)
   }
 
-  /** Counts the memory of this call. @returns false: the client was cut off */
+  /** Counts the memory of this call. @returns false: it was cut off */
   #count(): boolean {
     // The count was given back, or is when the stream closes.
-    if (this.#stream.destroyed) return false
+    if (this.#isUncounted || this.#stream.destroyed) return false
     const read = this.#keptBytes > 0 ? READ_BYTES : 0
     const waiting = this.#isPaused || this.#isInflating ? WINDOW_BYTES + read : 0
     const held = this.#reader.heldBytes + this.#keptBytes + this.#unreadBytes
@@ -456,7 +508,7 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     const bytes = this.#ownBytes + held + waiting + ahead
     const more = bytes - this.#countedBytes
     this.#countedBytes = bytes
-    return more === 0 || this.#client.share.take(more)
+    return more === 0 || (this.#client.share.take(more) && !this.#isUncounted)
   }
 }
 

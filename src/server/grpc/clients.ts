@@ -1,6 +1,6 @@
 // The connections of gRPC clients: how much of their data the server keeps, and who handles their calls.
 
-import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
+import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { status as codes, type ServiceDefinition } from '@grpc/grpc-js'
 import { DATABASE_COUNT, DATABASE_METADATA, databaseOfText } from '../../base/database.ts'
@@ -9,23 +9,34 @@ import type { Logger } from '../../base/log.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Account } from '../../broker/acl/account.ts'
 import type { BudgetShare } from '../../broker/sessions/byte-budget.ts'
-import type { ErrorReply } from '../../machine/replies/reply.ts'
+import { type ErrorReply, fail } from '../../machine/replies/reply.ts'
 import type { ClientTls } from '../../tls/client-tls.ts'
 import { credentialsOf } from '../authorization.ts'
 import type { BrokerPort } from '../broker-port.ts'
-import type { ClientLiveness } from '../client-liveness.ts'
+import { type ClientLiveness, isBackedUp } from '../client-liveness.ts'
 import type { Descriptors } from '../descriptors.ts'
 import { refuse } from '../grpc-connections.ts'
 import { GrpcListener } from '../grpc-listener.ts'
 import { listenerOf } from '../listener-port.ts'
 import { UploadWindow } from '../upload-window.ts'
-import { type CallClient, type Handler, ServerCall, type ServerMethod } from './call.ts'
+import {
+  type CallClient,
+  type CountedCall,
+  type Handler,
+  ServerCall,
+  type ServerMethod,
+} from './call.ts'
 import { invalid, statusOf } from './status.ts'
 
 /** Memory of a connection without calls, as measured. */
 const CONNECTION_BYTES = 6 * 1024
-/** Wrong logins of one connection that wait for their refusal. One with more is closed. */
+/** A connection may lose thousands of calls, so its cuts are logged at most this often. */
+const CUT_LOG_MS = 1_000
+/** Wrong logins of one connection that wait for their refusal. Further ones do not wait. */
 const LATE_LOGINS_MAX = 256
+
+/** The login may be right and only too new for this node, so the client may try again. */
+const tooManyLogins = fail('TRYAGAIN Too many wrong logins wait on this connection, try again')
 
 /** Options that an operator may set (config/table.ts). */
 export type GrpcLimits = {
@@ -62,6 +73,7 @@ type AnyCall = ServerCall<unknown, unknown>
 
 type Client = CallClient & {
   readonly share: BudgetShare
+  session?: ServerHttp2Session
   window?: UploadWindow
   /** Wrong logins that were not refused yet. */
   lateLogins: number
@@ -92,6 +104,7 @@ export class Clients {
         return hasRoom ? this.#enter(socket, end, liveness) : null
       },
       opened: (client, session) => {
+        client.session = session
         client.window = new UploadWindow(session, client.share, windows)
       },
       left: client => this.#leave(client),
@@ -146,16 +159,29 @@ export class Clients {
     const { logger, limits, tls } = this.#options
     const address = `${socket.remoteAddress}:${socket.remotePort}`
     const { received, intake, faults } = this.#broker
-    const share = received.open(reason => {
-      logger.warn({ address, door: 'grpc', reason }, 'client cut off')
-      end()
-    })
+    let quietUntil = 0
+    const cut = (reason: string, victim: () => void): void => {
+      if (performance.now() >= quietUntil) {
+        quietUntil = performance.now() + CUT_LOG_MS
+        logger.warn({ address, door: 'grpc', reason }, 'client cut off')
+      }
+      victim()
+    }
+    const calls = new Set<CountedCall>()
+    const share = received.open(reason => cut(reason, end))
+    share.shed = reason => {
+      const call = largestOf(calls)
+      if (call !== null) cut(reason, () => call.cut())
+      return call !== null
+    }
     const { messageBytesMax } = limits
     const certificateUser = tls?.userOf(socket) ?? null
-    const client = {
+    const client: Client = {
       ...{ address, certificateUser, share, intake, messageBytesMax, faults, end, liveness },
       listener: listenerOf(socket, this.#options.listeners),
       lateLogins: 0,
+      calls,
+      dropped: bytes => isBackedUp(socket) && countUntilRead(client, bytes),
     }
     if (share.take(CONNECTION_BYTES)) return client
     this.#leave(client)
@@ -193,20 +219,40 @@ export class Clients {
     const credentials = credentialsOf(authorization)
     const source = { object: 'GRPC', client: `addr=${address}`, address, server: 'grpc' } as const
     const visitor = { credentials, certificateUser, ...source }
+    const mayWait = client.lateLogins < LATE_LOGINS_MAX
     const found = this.#broker.access.identify(visitor, later => {
+      if (!mayWait) return
       client.lateLogins -= 1
       welcome(call, served, later)
       call.resume()
     })
-    if (found !== null) {
-      welcome(call, served, found)
+    if (found !== null || !mayWait) {
+      welcome(call, served, found ?? tooManyLogins)
       return
     }
     // HTTP/2 holds the client back meanwhile, and the call counts its memory.
     call.pause()
     client.lateLogins += 1
-    if (client.lateLogins > LATE_LOGINS_MAX) client.end()
   }
+}
+
+/** Of equal calls it is the newest, so that a flood does not end those that were there before. */
+function largestOf(calls: ReadonlySet<CountedCall>): CountedCall | null {
+  let largest: CountedCall | null = null
+  let most = 0
+  for (const call of calls) {
+    const bytes = call.heldBytes
+    if (bytes < most) continue
+    largest = call
+    most = bytes
+  }
+  return largest
+}
+
+/** No reset frees what waits in the socket, so the connection pays for it until it answers a ping. */
+function countUntilRead({ session, share, end }: Client, bytes: number): void {
+  if (session === undefined || session.destroyed || !share.take(bytes)) return
+  session.ping(error => (error === null ? share.take(-bytes) : end()))
 }
 
 function welcome(call: AnyCall, served: ServedMethod, found: Account | ErrorReply): void {
@@ -220,6 +266,8 @@ function welcome(call: AnyCall, served: ServedMethod, found: Account | ErrorRepl
 
 function handle(call: AnyCall, served: ServedMethod): void {
   try {
+    // Some clients, such as tonic, send their first message only after the headers of the answer.
+    if (served.method.requestStream) call.respond()
     if (!call.isOver) served.handle(call)
   } catch (error) {
     call.failOnBug(error)

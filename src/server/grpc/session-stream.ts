@@ -103,7 +103,7 @@ export class SessionStream implements SessionClient, ClientStream {
 
   cut(): void {
     this.#leave()
-    this.#call.closeConnection()
+    this.#call.cut()
   }
 
   /** Ends the session once all calls are answered. For a server that closes. */

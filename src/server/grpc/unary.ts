@@ -63,7 +63,7 @@ type Caller = {
   readonly traceparent: string
   readonly database: Database
   readonly isOver: boolean
-  closeConnection(): void
+  cut(): void
   on(event: 'close', listener: () => void): unknown
 }
 
@@ -99,7 +99,7 @@ class Lane implements SessionClient {
   cut(): void {
     // Its bytes are not counted any more.
     this.kept = false
-    this.caller?.closeConnection()
+    this.caller?.cut()
   }
 
   resume(): void {}

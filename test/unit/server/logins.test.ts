@@ -113,16 +113,27 @@ test('what a client sends before its refusal counts as received', async () => {
   await until(() => rig.broker.received.bytes <= before, 'it is forgotten')
 })
 
-test('a connection with too many wrong logins is closed, and no other @long', async () => {
+test('too many wrong logins end only their own calls, also on a shared connection', async () => {
+  const shared = await dial()
+  const standing = begin(shared, WATCH, basic('right')).end(prefixed(Buffer.alloc(0)))
+  await once(standing, 'data')
+  const wrong = Array.from({ length: OF_ONE + 4 }, () => statusOf(begin(shared, GET, basic('x'))))
+  assert.deepEqual(await Promise.all(wrong.slice(OF_ONE)), ['8', '8', '8', '8'])
+  assert.equal(await statusOf(begin(shared, GET, basic('right')).end(REQUEST)), '0')
+  rig.clock.advance(500)
+  assert.deepEqual(new Set(await Promise.all(wrong.slice(0, OF_ONE))), new Set(['16']))
+  assert.equal(standing.closed, false)
+  shared.destroy()
+})
+
+test('the oldest wrong login of all connections makes room for another @long', async () => {
   // Otherwise those who hold most of it would be cut off before.
   rig.broker.received.max = Number.POSITIVE_INFINITY
   const good = await dial()
   const standing = begin(good, SESSION, basic('right'))
-  const crowd: ClientHttp2Session[] = []
   const refused: Promise<string | null>[] = []
   for (let i = 0; i < OF_ALL / OF_ONE; i += 1) {
     const one = await dial()
-    crowd.push(one)
     for (let k = 0; k < OF_ONE; k += 1) refused.push(statusOf(begin(one, GET, basic('x'))))
   }
   await settle()
@@ -133,13 +144,6 @@ test('a connection with too many wrong logins is closed, and no other @long', as
   assert.equal(await late, '16')
   assert.deepEqual(new Set(await Promise.all(refused)), new Set(['16']))
   assert.equal(good.destroyed || standing.destroyed, false)
-  const [greedy] = crowd
-  assert.ok(greedy !== undefined && !greedy.destroyed)
-  const more = Array.from({ length: OF_ONE + 1 }, () => statusOf(begin(greedy, GET, basic('x'))))
-  await until(() => greedy.destroyed, 'it is closed')
-  assert.deepEqual(new Set(await Promise.all(more)), new Set([null]))
-  assert.equal(good.destroyed || standing.destroyed, false)
-  rig.clock.advance(500)
 })
 
 type Page = { readonly status: number; readonly text: string }

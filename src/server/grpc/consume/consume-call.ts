@@ -125,7 +125,7 @@ export class ConsumeCall implements SessionClient, ClientStream, ReaderHost, Con
 
   cut(): void {
     this.#leave()
-    this.#channel.closeConnection()
+    this.#channel.cut()
   }
 
   /** Delivers no more entries, and ends the call when all acks are settled. */

@@ -158,7 +158,7 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
 
   cut(): void {
     this.#leave()
-    this.#call.closeConnection()
+    this.#call.cut()
   }
 
   answer(): void {}

@@ -120,6 +120,7 @@ test('each request has the status that gRPC has for it', async () => {
     ] as const,
     ['a message that is too long', long, {}, codes.RESOURCE_EXHAUSTED, 'larger%20than%20max'],
     ['a malformed message', prefixed(Buffer.from([0xff])), {}, codes.INTERNAL, 'malformed'],
+    ['half a message', REQUEST.subarray(0, -1), {}, codes.INTERNAL, 'inside%20a%20message'],
     ['no message', Buffer.alloc(0), {}, codes.UNIMPLEMENTED, 'no%20request'],
     ['two messages', Buffer.concat([REQUEST, REQUEST]), {}, codes.UNIMPLEMENTED, 'more%20than'],
     ['a deadline that is none', REQUEST, within('soon'), codes.INTERNAL, 'soon'],
@@ -142,7 +143,8 @@ test('each request has the status that gRPC has for it', async () => {
 
 test('what is no gRPC is answered with 415', async () => {
   const session = dial()
-  for (const headers of [{ 'content-type': 'text/html' }, { ':method': 'GET' }]) {
+  const types = ['text/html', 'application/grpc-web', 'application/grpc-web+proto']
+  for (const headers of [...types.map(type => ({ 'content-type': type })), { ':method': 'GET' }]) {
     const call = begin(session, GET, headers as Headers)
     call.end()
     assert.equal((await answerOf(call)).headers[':status'], 415)
@@ -198,6 +200,36 @@ test('messages are read wherever they are cut, also those that come while the ca
   }
 })
 
+test('a stream gets its headers before it has sent anything', { timeout: 20_000 }, async () => {
+  const call = begin(dial(), SESSION)
+  const [headers] = await once(call, 'response')
+  assert.deepEqual([headers[':status'], headers['grpc-status']], [200, undefined])
+  call.close()
+})
+
+test('a session that ends inside a message or its prefix fails', async () => {
+  broker.script = () => OK
+  const session = dial()
+  for (const length of [2, PREFIX_BYTES, PREFIX_BYTES + 2]) {
+    const call = begin(session, SESSION).end(frame(1, 'GET', 'k').subarray(0, length))
+    assert.equal((await answerOf(call)).headers['grpc-status'], String(codes.INTERNAL))
+  }
+})
+
+test('a status closes the stream of a client that still sends', { timeout: 20_000 }, async () => {
+  const session = dial()
+  for (const [path, code] of [
+    ['/a.B/C', codes.UNIMPLEMENTED],
+    [GET, codes.RESOURCE_EXHAUSTED],
+    [SESSION, codes.RESOURCE_EXHAUSTED],
+  ] as const) {
+    const call = begin(session, path)
+    call.write(long)
+    assert.equal((await answerOf(call)).headers['grpc-status'], String(code))
+    assert.equal(call.rstCode, constants.NGHTTP2_NO_ERROR)
+  }
+})
+
 test('a client that does not read its answers is not read either @long', async () => {
   broker.script = () => bulk(Buffer.alloc(50_000))
   const call = begin(dial(), SESSION)
@@ -226,7 +258,7 @@ test('a compressed message is kept when the call is paused while it is inflated'
   // The answer to the first is not read, which pauses the call.
   call.pause()
   call.end(Buffer.concat([frame(1, 'GET', 'k'), compressed(gzipSync(second))]))
-  await once(call, 'response')
+  await until(() => call.readableLength > 0, 'an answer has come')
   await sleep(50)
   call.resume()
   await closed(call)
@@ -244,7 +276,7 @@ test('reflection reads no further while its answers are not read', async () => {
   call.write(Buffer.concat(Array(count).fill(request)), () => {
     isSent = true
   })
-  await once(call, 'response')
+  await until(() => call.readableLength > 0, 'an answer has come')
   for (let i = 0; i < 500; i += 1) await turn()
   assert.equal(isSent, false)
   let answers = 0
@@ -315,10 +347,11 @@ test('a paused call for which nothing waits counts little more than its window',
   const call = begin(session, SESSION)
   call.pause()
   call.write(frame(1, 'GET', 'k'))
-  await once(call, 'response')
+  await until(() => call.readableLength > 0, 'an answer has come')
   const counted = broker.received.bytes - before
   assert.ok(counted > 64 * 1024 && counted < 80 * 1024, `${counted} bytes`)
   call.close()
+  await until(() => broker.received.bytes <= before, 'it is forgotten')
 })
 
 test('long headers that a call keeps are counted', async () => {
@@ -363,6 +396,40 @@ async function bystander(session: ClientHttp2Session): Promise<() => Promise<voi
     assert.equal((await answer).headers['grpc-status'], '0')
   }
 }
+
+test('a session that is cut off loses its call and its unread answers, and the connection stays', async () => {
+  const session = dial()
+  const answered = await bystander(session)
+  broker.script = () => bulk(Buffer.alloc(2_000_000))
+  const call = begin(session, SESSION).pause()
+  call.write(frame(1, 'GET', 'k'))
+  await until(() => call.readableLength > 0, 'an answer has come')
+  broker.sessions.at(-1)?.client.cut?.('it reads too little')
+  const { bytes } = await answerOf(call)
+  assert.deepEqual([call.rstCode, bytes < 200_000], [constants.NGHTTP2_ENHANCE_YOUR_CALM, true])
+  await answered()
+})
+
+test('when too much is received, the largest calls are reset, and the connection stays', async t => {
+  const own = await open()
+  t.after(() => own.server.kill())
+  own.broker.received.max = 250_000
+  own.broker.script = () => OK
+  const session = dial(own.port)
+  const modest = begin(session, SESSION)
+  const tags = tagsOf(modest)
+  const head = prefixed(Buffer.alloc(90_000)).subarray(0, 1_000)
+  const greedy = Array.from({ length: 10 }, () => begin(session, SESSION).resume())
+  for (const call of greedy) call.write(head)
+  const reset = (): number =>
+    greedy.filter(({ rstCode }) => rstCode === constants.NGHTTP2_ENHANCE_YOUR_CALM).length
+  await until(() => reset() >= 8, 'all but two are reset')
+  modest.write(frame(1, 'GET', 'k'))
+  await until(() => tags.length === 1, 'the modest call is answered')
+  assert.ok(own.broker.received.bytes <= 250_000)
+  for (const call of [modest, ...greedy]) call.close()
+  await until(() => own.broker.received.bytes === 6 * 1024, 'only the connection is counted')
+})
 
 /** More than Node.js allows by default of resets, of refused calls and of invalid frames. */
 const MANY = 2_500

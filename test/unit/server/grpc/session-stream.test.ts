@@ -34,7 +34,7 @@ class FakeCall extends EventEmitter {
     else this.failure = refusal
   }
 
-  closeConnection(): void {
+  cut(): void {
     this.isCut = true
   }
 
