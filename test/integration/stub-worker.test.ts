@@ -30,6 +30,7 @@ const PLUGIN = '/usr/bin/grpc_python_plugin'
 const PROTO = join(import.meta.dirname, '../../proto')
 const WORKER = join(import.meta.dirname, '../../examples/stub-worker/worker.py')
 const STEPS = join(import.meta.dirname, '../../examples/stub-worker/steps.py')
+const STREAMS = join(import.meta.dirname, '../../examples/stub-worker/streams.py')
 const QUEUE = 'squares'
 const JOBS = 40
 const LEASE_S = 4
@@ -145,6 +146,51 @@ test('at a follower it does each job once, through a broken call and a kill of t
     await call(node, 'add', { jobs: [{ id: 'long', data }] })
     const { job } = await call(node, 'wait', { id: 'long' })
     assert.deepEqual([job.state, job.deliveries], [JobState.JOB_STATE_DONE, 1])
+  })
+})
+
+test('the manual shows the loop of the example for streams', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/reference/grpc.md'), 'utf8')
+  const [, loop = 'no loop'] = /```python\n(def at_leader[^`]*)```/.exec(page) ?? []
+  assert.ok(readFileSync(STREAMS, 'utf8').includes(loop))
+})
+
+test('with stubs, a producer, a consumer and a subscriber outlast their leader', {
+  skip: skip || ONLY_FULL,
+  timeout: 180_000,
+}, async t => {
+  const env = { ...process.env, PYTHONPATH: makeStubs(t) }
+  await LocalCluster.run({}, async cluster => {
+    await cluster.awaitHome()
+    const key = 'numbers'
+    const nodes = [1, 2, 3].map(number => cluster.grpcAddress(number)).join()
+    const start = (role: string) => {
+      const child = spawn(PYTHON, [STREAMS, nodes, role, key], { env })
+      t.after(() => child.kill('SIGKILL'))
+      const program = { child, out: '', log: '' }
+      child.stdout.on('data', text => (program.out += text))
+      child.stderr.on('data', text => (program.log += text))
+      return program
+    }
+    const [producer, consumer, subscriber] = ['produce', 'consume', 'subscribe'].map(start)
+    const printed = (program: typeof consumer, text: string): boolean => {
+      for (const { child, log } of [producer, consumer, subscriber]) assert.ok(!child.exitCode, log)
+      return program.out.includes(text)
+    }
+    const hears = (text: string) => async (): Promise<boolean> => {
+      await askAt(cluster.respPort(await cluster.leaderOf(key)), ['SPUBLISH', key, text])
+      return printed(subscriber, text)
+    }
+    await until(hears('before'), 'a message', WAIT_MS, 100)
+    const leader = await cluster.leaderOf(key)
+    const lines = Array.from({ length: 300 }, (_, i) => `${i}\n`).join('')
+    producer.child.stdin.write(lines)
+    await until(() => printed(consumer, '20\n'), 'the first entries', WAIT_MS)
+    await cluster.node(leader).kill()
+    producer.child.stdin.end('last\n')
+    await until(() => printed(consumer, 'last\n'), 'the last entry', WAIT_MS, 100)
+    assert.equal(consumer.out, `${lines}last\n`)
+    await until(hears('after'), 'a message of the new leader', WAIT_MS, 100)
   })
 })
 
