@@ -231,7 +231,8 @@ export class ServerCall<Q, A> extends EventEmitter<Events<Q>> {
     // The broker or HTTP/2 may be in the middle of this call, or of another one.
     setImmediate(() => {
       const unsent = this.#unsentBytes
-      this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM)
+      // ENHANCE_YOUR_CALM would tell the client that the call has not begun.
+      this.#stream.close(constants.NGHTTP2_INTERNAL_ERROR)
       this.#stream.destroy()
       if (unsent > 0) this.#client.dropped?.(unsent)
     })

@@ -406,7 +406,7 @@ test('a session that is cut off loses its call and its unread answers, and the c
   await until(() => call.readableLength > 0, 'an answer has come')
   broker.sessions.at(-1)?.client.cut?.('it reads too little')
   const { bytes } = await answerOf(call)
-  assert.deepEqual([call.rstCode, bytes < 200_000], [constants.NGHTTP2_ENHANCE_YOUR_CALM, true])
+  assert.deepEqual([call.rstCode, bytes < 200_000], [constants.NGHTTP2_INTERNAL_ERROR, true])
   await answered()
 })
 
@@ -422,7 +422,7 @@ test('when too much is received, the largest calls are reset, and the connection
   const greedy = Array.from({ length: 10 }, () => begin(session, SESSION).resume())
   for (const call of greedy) call.write(head)
   const reset = (): number =>
-    greedy.filter(({ rstCode }) => rstCode === constants.NGHTTP2_ENHANCE_YOUR_CALM).length
+    greedy.filter(({ rstCode }) => rstCode === constants.NGHTTP2_INTERNAL_ERROR).length
   await until(() => reset() >= 8, 'all but two are reset')
   modest.write(frame(1, 'GET', 'k'))
   await until(() => tags.length === 1, 'the modest call is answered')
