@@ -108,7 +108,7 @@ export const JOB_KEYS_LEVEL: Level = 17
 export const OWN_KEYS_LEVEL: Level = 17
 /** From this level on partitions, `keepFinished` and removals destroy no more than they say (machine/stream/jobs). */
 export const KEEPING_LEVEL: Level = 17
-/** From this level on claims and `ACKED` know which entries are gone, and an exact trim goes past a block that stays. */
+/** From this level on claims and `ACKED` know which entries are gone, and exact trims go past a kept block. */
 export const GONE_ENTRIES_LEVEL: Level = 17
 /** From this level on an ack whose result has no room is refused (machine/stream/jobs/result-room.ts). */
 export const KEPT_RESULTS_LEVEL: Level = 17

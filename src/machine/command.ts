@@ -278,8 +278,8 @@ export interface CommandFunctions<A> {
    */
   lean?(argv: Argv, shortage: () => Shortage | null): Argv | null
   /**
-   * The bytes that a command without `denyoom` would store, although it frees less. A full disk takes them only from the
-   * upper part of its reserve (control/disks/full-disks.ts). Called only then.
+   * The bytes that a command without `denyoom` would store, although it frees less. A full disk takes them only from
+   * the upper part of its reserve (control/disks/full-disks.ts). Called only then.
    */
   stores?(state: Keyspace, argv: Argv): number
   /**

@@ -163,7 +163,7 @@ export class OpenRequests<R> {
     return this.isPeerDiskFull || this.#machine.lacksDisk?.() === true ? 'peer-disk-full' : null
   }
 
-  /** Takes the bytes that a command stores from `diskAllowance`, if a disk is full. @returns null: it may be proposed */
+  /** If a disk is full, takes what a command stores from `diskAllowance`. @returns null: it may be proposed */
   allot(bytesOf: () => number): ReplicaRefusal | null {
     const full = this.#fullDisk
     const bytes = full === null ? 0 : bytesOf()

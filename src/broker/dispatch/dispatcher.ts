@@ -493,7 +493,7 @@ export class Dispatcher {
     const { requests } = shard.replica
     const { stores } = command.spec
     const refusal =
-      (stores && requests.allot(() => stores(keyspaceOf(shard, argv), argv))) ??
+      (stores && requests.allot?.(() => stores(keyspaceOf(shard, argv), argv))) ??
       requests.propose(session, position, bounded, producer, grows)
     if (refusal !== null) return this.#router.replicaRefusal(request, refusal)
     if (more > 0) this.#countMore(session, more)

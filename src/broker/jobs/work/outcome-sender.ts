@@ -109,7 +109,7 @@ export class OutcomeSender {
   readonly #link: QueueLink
   readonly #renewals: Renewals
   #acks: Item[] = []
-  /** Acks with results that wait for room. Each try costs a log entry, so only one command of them is tried at a time. */
+  /** Acks with results that wait for room. A try costs a log entry, so one command of them is tried at a time. */
   readonly #withoutRoom: Item[] = []
   #isAwaitingRoom = false
   readonly #nacks: Item[] = []
