@@ -31,7 +31,7 @@ import { Dispatcher, type Stats } from './session/dispatcher.ts'
 import type { Value } from './session/value.ts'
 import type { ChannelName, SubscribeOptions } from './subscribe/options.ts'
 import { Subscription } from './subscribe/subscription.ts'
-import { type TailEntry, type TailOptions, tail } from './tail.ts'
+import { type Tail, type TailOptions, tail } from './tail.ts'
 import { warnOfUnknownOptions } from './typed/command-options.ts'
 import { Groups } from './typed/groups.ts'
 import { Hashes } from './typed/hashes.ts'
@@ -368,7 +368,7 @@ export class Client implements Executor {
   /**
    * Reads streams as they grow, without a consumer group. Every reader gets all entries, and needs no acknowledgements.
    */
-  tail(options: TailOptions): AsyncGenerator<TailEntry, void, void> {
+  tail(options: TailOptions): Tail {
     return tail(this, this.#settings.propagator, options)
   }
 

@@ -71,7 +71,7 @@ export type {
   SubscribeOptions,
 } from './subscribe/options.ts'
 export { Subscription } from './subscribe/subscription.ts'
-export type { TailEntry, TailOptions } from './tail.ts'
+export type { Tail, TailEntry, TailOptions } from './tail.ts'
 export type { TlsOptions } from './tls.ts'
 export type { Ack, AppendOptions } from './typed/append-options.ts'
 export type { DeadLetter } from './typed/dead-letter.ts'

@@ -1,15 +1,18 @@
 // Reads streams as they grow. Each reader gets all entries. It remembers its position, so no entry is missed or
 // repeated when a leader fails.
 
-import { getOrMake } from '../base/get-or-make.ts'
+import { setMaxListeners } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { checkList } from './arguments.ts'
 import { type Entry, streamsOf } from './entry.ts'
-import { AbortedError, SlotcastError } from './errors.ts'
-import type { Executor } from './executor.ts'
+import { SlotcastError } from './errors.ts'
+import type { ExecuteOptions, Executor } from './executor.ts'
 import { slotOfKey } from './key-slot.ts'
 import { OptionNames } from './option-names.ts'
 import { contextOf, type Propagator } from './propagator.ts'
 import type { Word } from './session/call.ts'
+import { Fifo } from './session/fifo.ts'
+import type { Value } from './session/value.ts'
 
 const BLOCK_MS = 5_000
 const COUNT = 256
@@ -36,109 +39,120 @@ export type TailEntry = {
   readonly context: unknown
 }
 
+/** A reader of streams, which {@link Client.tail} returns. Iterate over it with `for await` to get its entries. */
+export type Tail = AsyncGenerator<TailEntry, void, void> & {
+  /**
+   * A promise that resolves once the reader has its position in every stream, even if the loop has not begun. The loop
+   * gets every entry that is appended after that.
+   */
+  readonly ready: Promise<void>
+}
+
 const NAMES = new OptionNames<TailOptions>('tail', { streams: true, from: true, signal: true })
 
 type Found = { readonly stream: string; readonly entry: Entry }
+/** The entry ID after which each stream of one slot is read next. */
+type Places = Map<string, string>
 
 /** One command reads all streams of a slot. Slots are read in parallel. */
-export async function* tail(
+export function tail(
   executor: Executor,
   propagator: Propagator | null,
   options: TailOptions,
-): AsyncGenerator<TailEntry, void, void> {
+): Tail {
   NAMES.warn(options)
-  const { streams, from = '$', signal } = options
+  const { streams, from = '$' } = options
   checkList(streams)
   const stop = new AbortController()
-  const end = (): void => stop.abort()
-  signal?.addEventListener('abort', end, { once: true })
-  if (signal?.aborted === true) end()
-  const queue: Found[] = []
+  const signal = options.signal ? AbortSignal.any([stop.signal, options.signal]) : stop.signal
+  setMaxListeners(0, signal)
+  const slots = [...Map.groupBy(streams, slotOfKey).values()].map(keys =>
+    placesOf(executor, keys, from, signal),
+  )
+  const ready = Promise.all(slots).then(() => {})
+  // The application need not wait for the promise, since the loop throws its error too.
+  ready.catch(() => {})
+  const queue = new Fifo<Found>()
   let fault: unknown = null
-  let wake: () => void = () => {}
-  let room: () => void = () => {}
-  const bySlot = new Map<number, string[]>()
-  for (const key of streams) getOrMake(bySlot, slotOfKey(key), () => []).push(key)
-  const read = async (keys: readonly string[]): Promise<void> => {
-    const places = await placesOf(executor, keys, from, stop.signal)
-    while (!stop.signal.aborted) {
-      for (const found of await next(executor, keys, places, stop.signal)) queue.push(found)
-      wake()
-      while (queue.length >= COUNT && !stop.signal.aborted)
-        await new Promise<void>(resolve => {
-          room = resolve
-        })
+  // The loop and the readers of all slots may wait at the same time.
+  let change = Promise.withResolvers<void>()
+
+  function changed(): void {
+    change.resolve()
+    change = Promise.withResolvers()
+  }
+
+  async function read(places: Places): Promise<void> {
+    while (!signal.aborted) {
+      if (queue.length >= COUNT) await change.promise
+      else {
+        for (const found of await next(executor, places, signal)) queue.push(found)
+        changed()
+      }
     }
   }
-  for (const keys of bySlot.values()) {
-    read(keys).catch((error: unknown) => {
-      if (!stop.signal.aborted) fault = error
-      wake()
-    })
-  }
-  stop.signal.addEventListener('abort', () => {
-    wake()
-    room()
-  })
-  try {
-    for (;;) {
-      const found = queue.shift()
-      if (found !== undefined) {
-        if (queue.length < COUNT) room()
-        yield { ...found, context: contextOf(propagator, found.entry) }
-      } else if (fault !== null) throw fault
-      else if (stop.signal.aborted) return
-      else
-        await new Promise<void>(resolve => {
-          wake = resolve
-        })
+
+  async function* entries(): AsyncGenerator<TailEntry, void, void> {
+    for (const places of slots)
+      places.then(read).catch((error: unknown) => {
+        if (!signal.aborted) fault ??= error
+        changed()
+      })
+    signal.addEventListener('abort', changed, { once: true })
+    try {
+      for (;;) {
+        const found = queue.shift()
+        if (found !== undefined) {
+          if (queue.length === COUNT - 1) changed()
+          yield { ...found, context: contextOf(propagator, found.entry) }
+        } else if (fault !== null) throw fault
+        else if (signal.aborted) return
+        else await change.promise
+      }
+    } finally {
+      stop.abort()
     }
-  } finally {
-    signal?.removeEventListener('abort', end)
-    end()
   }
+
+  return Object.assign(entries(), { ready })
 }
 
-/** The IDs to continue from. `$` is resolved once, so that no entry is missed between two reads. */
+/** `$` is resolved once, so that no entry is missed between two reads. */
 async function placesOf(
   executor: Executor,
   keys: readonly string[],
   from: string,
   signal: AbortSignal,
-): Promise<Map<string, string>> {
-  const places = new Map<string, string>()
-  for (const key of keys) {
-    let place = from
-    if (from === '$') {
-      const newest = await executor.execute(['XREVRANGE', key, '+', '-', 'COUNT', 1], { signal })
-      place = Array.isArray(newest) && newest.length > 0 ? String((newest[0] as string[])[0]) : '0'
-    }
-    places.set(key, place)
+): Promise<Places> {
+  const placeOf = async (key: string): Promise<[string, string]> => {
+    if (from !== '$') return [key, from]
+    const newest = await persist(executor, ['XREVRANGE', key, '+', '-', 'COUNT', 1], { signal })
+    return [key, (newest as string[][])[0]?.[0] ?? '0']
   }
-  return places
+  return new Map(await Promise.all(keys.map(placeOf)))
 }
 
-async function next(
-  executor: Executor,
-  keys: readonly string[],
-  places: Map<string, string>,
-  signal: AbortSignal,
-): Promise<Found[]> {
-  const ids = keys.map(key => places.get(key) as string)
-  const args: Word[] = ['XREAD', 'COUNT', COUNT, 'BLOCK', BLOCK_MS, 'STREAMS', ...keys, ...ids]
-  try {
-    const options = { as: 'bytes', deadlineMs: DEADLINE_MS, signal } as const
-    const found: Found[] = []
-    for (const { key, entries } of streamsOf(await executor.execute(args, options))) {
-      const stream = key.toString()
-      for (const entry of entries) found.push({ stream, entry })
-      places.set(stream, entries.at(-1)?.id ?? (places.get(stream) as string))
+async function next(executor: Executor, places: Places, signal: AbortSignal): Promise<Found[]> {
+  const streams = [...places.keys(), ...places.values()]
+  const args = ['XREAD', 'COUNT', COUNT, 'BLOCK', BLOCK_MS, 'STREAMS', ...streams]
+  const reply = await persist(executor, args, { as: 'bytes', deadlineMs: DEADLINE_MS, signal })
+  const found: Found[] = []
+  for (const { key, entries } of streamsOf(reply)) {
+    const stream = key.toString()
+    for (const entry of entries) found.push({ stream, entry })
+    places.set(stream, entries.at(-1)?.id ?? (places.get(stream) as string))
+  }
+  return found
+}
+
+/** Repeats a read for as long as its error may pass. */
+async function persist(executor: Executor, args: Word[], options: ExecuteOptions): Promise<Value> {
+  for (;;) {
+    try {
+      return await executor.execute(args, options)
+    } catch (error) {
+      if (!(error instanceof SlotcastError && error.retryable)) throw error
+      await sleep(REST_MS)
     }
-    return found
-  } catch (error) {
-    const retryable = error instanceof SlotcastError && error.retryable
-    if (!retryable || error instanceof AbortedError) throw error
-    await new Promise(resolve => setTimeout(resolve, REST_MS))
-    return []
   }
 }
