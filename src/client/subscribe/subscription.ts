@@ -166,7 +166,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
     this.#unlisten()
     this.#signal?.removeEventListener('abort', this.#onAbort)
     for (const call of this.#calls.values()) call.close()
-    for (const { group } of this.#topics.values()) group?.refused(reason)
+    for (const topic of this.#topics.values()) topic.refuse(reason)
     this.#ended()
     return true
   }
@@ -178,13 +178,18 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
     const fresh = [...names].filter(([key]) => !this.#topics.has(key))
     if (this.#topics.size + fresh.length > NAMES_MAX)
       throw new UsageError(`a subscription may have ${NAMES_MAX} names`)
-    const group = new TopicGroup(fresh.length)
     for (const [key, { kind, bytes }] of fresh) {
       const slot = kind === 'sharded' ? slotOfKey(bytes) : NO_SLOT
-      const topic = new Topic(kind, bytes, slot, group)
+      const topic = new Topic(kind, bytes, slot)
       this.#topics.set(key, topic)
       this.#idle.add(topic)
     }
+    // An earlier call may have asked for a name that is not active yet, or its node may have failed.
+    const inactive = [...names.keys()]
+      .map(key => this.#topics.get(key) as Topic)
+      .filter(topic => !topic.isSubscribed)
+    const group = new TopicGroup(inactive.length)
+    for (const topic of inactive) topic.groups.push(group)
     return group
   }
 
@@ -192,7 +197,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
     topic.isRemoved = true
     this.#topics.delete(topic.key)
     this.#idle.delete(topic)
-    topic.group?.settleOne()
+    topic.settle()
     const { call } = topic
     if (call === null) return
     call.unsubscribe(topic)
@@ -379,8 +384,7 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
       ...{ node: call.address, again: lostBy !== null },
     })
     if (lostBy !== null) this.#gap(topic, lostBy, null)
-    topic.group?.settleOne()
-    topic.group = null
+    topic.settle()
   }
 
   #refused(call: SubscribeCall<Topic>, { kind, name, reason }: SubscriptionRefused): void {
@@ -399,9 +403,9 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
     if (retryDelay === undefined) {
       const error = new ReplyError(text, false, why)
       // An error ends the subscription if the topic worked before or was one of the initial ones.
-      if (topic.group === null || topic.group === this.#first) this.#fail(error)
-      topic.group?.refused(error)
-      topic.group = null
+      const hasWorked = topic.isSubscribed || topic.lostBy !== null
+      if (hasWorked || topic.groups.includes(this.#first)) this.#fail(error)
+      topic.refuse(error)
       topic.call = null
       this.#drop(topic)
       return

@@ -14,7 +14,7 @@ export class Topic {
   readonly slot: number
   readonly sequences = new Sequences()
   /** The calls of `add` that wait until it is subscribed to. */
-  group: TopicGroup | null
+  readonly groups: TopicGroup[] = []
   /** The call on which it is subscribed to, or requested. */
   call: SubscribeCall<Topic> | null = null
   isSubscribed = false
@@ -28,12 +28,11 @@ export class Topic {
   /** Consecutive refusals. */
   failures = 0
 
-  constructor(kind: ChannelKind, bytes: Buffer, slot: number, group: TopicGroup) {
+  constructor(kind: ChannelKind, bytes: Buffer, slot: number) {
     this.kind = kind
     this.bytes = bytes
     this.slot = slot
     this.key = keyOf(kind, bytes)
-    this.group = group
   }
 
   get name(): string {
@@ -42,6 +41,16 @@ export class Topic {
 
   get isSharded(): boolean {
     return this.slot !== NO_SLOT
+  }
+
+  /** It is subscribed to or removed, so no call of `add` waits for it any more. */
+  settle(): void {
+    for (const group of this.groups.splice(0)) group.settleOne()
+  }
+
+  /** Fails the calls of `add` that wait for it. */
+  refuse(error: Error): void {
+    for (const group of this.groups.splice(0)) group.refused(error)
   }
 
   /** The subscription to it has ended. */

@@ -11,6 +11,7 @@ import {
 } from '../../../src/client/errors.ts'
 import type { Gap, Message } from '../../../src/client/subscribe/message.ts'
 import type { Subscription } from '../../../src/client/subscribe/subscription.ts'
+import { SubscriptionKind } from '../../../src/gen/slotcast/v1/pubsub.ts'
 import { until } from '../../support/until.ts'
 import { PlayedCluster } from './played-nodes.ts'
 
@@ -31,6 +32,41 @@ function listen(subscription: Subscription): string[] {
 
 const heads = (nodes: readonly { readonly asked: readonly string[] }[]): string[] =>
   nodes.flatMap(({ asked }) => asked).sort()
+
+test('each add waits for a channel that is not active yet, or not active again', async () => {
+  await PlayedCluster.run(1, async cluster => {
+    const node = cluster.node(1)
+    const subscription = (await cluster.client()).subscribe({
+      channels: ['a'],
+      heartbeatMs: 60_000,
+    })
+    await subscription.ready
+    node.answer = () => []
+    const room = { sharded: ['room'] }
+    const kind = SubscriptionKind.SUBSCRIPTION_KIND_SHARDED
+    const name = Buffer.from('room')
+    const tell = event => node.say(node.subscribers[0], { events: [{ event }] })
+    const asked = (count: number) =>
+      until(() => node.asked.filter(each => each === '+sharded room').length === count, 'a request')
+
+    let added = 0
+    const add = () => subscription.add(room).then(() => (added += 1))
+    const both = [add(), add()]
+    await asked(1)
+    assert.equal(added, 0)
+    tell({ $case: 'started', value: { kind, name } })
+    await Promise.all(both)
+
+    tell({ $case: 'moved', value: { channel: name, moved: cluster.moved('n1') } })
+    await asked(2)
+    const third = add()
+    node.publish('a', 1)
+    await subscription.next()
+    assert.equal(added, 2)
+    tell({ $case: 'started', value: { kind, name } })
+    await third
+  })
+})
 
 test('one node serves channels and patterns, the leader sharded channels', async () => {
   await PlayedCluster.run(3, async cluster => {
