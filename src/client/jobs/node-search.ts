@@ -1,7 +1,7 @@
 // Finds a node for a call of JobService. Any node serves any queue, and its leader needs no forwarding.
 // A partitioned queue has many leaders, so its calls take the nodes in turn.
 
-import { type Metadata, type ServiceError, status } from '@grpc/grpc-js'
+import type { Metadata, ServiceError } from '@grpc/grpc-js'
 import { clientErrorOf } from '../../base/errors.ts'
 import { ErrorInfo } from '../../gen/google/rpc/error_details.ts'
 import { Status } from '../../gen/google/rpc/status.ts'
@@ -16,7 +16,6 @@ const AGAIN_CAP_MS = 1_000
 const DOUBLINGS_MAX = 3
 /** How long a node that gave no answer loses its turns. */
 const SKIP_MS = 10_000
-const OLD = 'ERR the node has no JobService: nodes must be upgraded before client libraries'
 
 /** The reason of the ErrorInfo in a failed call's trailers. It is empty if a proxy has dropped them. */
 function reasonIn(trailers: Metadata): string {
@@ -48,8 +47,8 @@ export class NodeSearch {
   readonly #turns: NodeTurns
   readonly #clusterMap: ClusterMap
   readonly #slot: number
-  /** The nodes that have failed in this round, and whether that was for their age. */
-  readonly #failed = new Map<string, boolean>()
+  /** The nodes that have failed in this round. */
+  readonly #failed = new Set<string>()
   #failures = 0
   #rounds = 0
 
@@ -91,15 +90,9 @@ export class NodeSearch {
 
   /** @returns the node's answer, `retryable` if another attempt may help. Null: it gave none */
   failed(address: string, reason: Error): ReplyError | null {
-    const { code, details = '', metadata } = reason as Partial<ServiceError>
+    const { details = '', metadata } = reason as Partial<ServiceError>
     this.#failures += 1
-    this.#failed.set(address, code === status.UNIMPLEMENTED)
-    if (code === status.UNIMPLEMENTED)
-      return new ReplyError(
-        OLD,
-        !this.#clusterMap.addresses().every(each => this.#failed.get(each)),
-        'NOT_UPGRADED',
-      )
+    this.#failed.add(address)
     if (metadata?.get(CODE_TRAILER).length)
       return new ReplyError(details, clientErrorOf(details).retry !== 'useless', reasonIn(metadata))
     this.#turns.failed(address)

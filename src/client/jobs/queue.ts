@@ -848,7 +848,7 @@ export class Queue<Data = unknown, Input = Data> {
       // A repetition that finds nothing cannot tell whether the job was cancelled or has arrived.
       return (await calls.changing(service.remove, request, options, each => each.removed)).removed
     } catch (error) {
-      // The user may have only the right to XDEL, or the nodes may have no JobService.
+      // The user may have only the right to XDEL.
       if (!(error instanceof ReplyError)) throw error
     }
     const key = index === null ? this.name : (await locator.locate(this.name, {}, options))[index]

@@ -10,7 +10,7 @@ import { storedValueOf } from './payload.ts'
 import { storyOf } from './status.ts'
 import type { TenantOption } from './tenants.ts'
 
-const SLICE_MS = 5_000
+const SLICE_MS = 2_000
 /** For the answer to the last slice. */
 const GRACE_MS = 2_000
 

@@ -316,7 +316,8 @@ export class Subscription implements AsyncIterable<Message | Gap>, SubscribeCall
   broke(call: SubscribeCall<Topic>, reason: Error): void {
     this.#forget(call)
     const code = statusOf(reason)
-    if (code === status.INVALID_ARGUMENT || code === status.UNIMPLEMENTED) {
+    // A node refuses a malformed frame without its trailer, but gRPC turns no answer of a proxy into this status.
+    if (code === status.INVALID_ARGUMENT) {
       this.#fail(new ProtocolError(`${call.address}: ${reason.message}`))
       return
     }

@@ -18,13 +18,21 @@ import { PlayedCluster } from './played-nodes.ts'
 
 const { add, work, get, remove, locate } = JobServiceService
 
-test('old nodes are passed over, and named if there is no other', () =>
-  PlayedCluster.run(2, async cluster => {
+test('a status without the trailer of a node is a broken call, which a removal does not repeat', () =>
+  PlayedCluster.run(1, async cluster => {
+    const calls = { get: 0, remove: 0 }
+    const noRoute = { code: status.UNIMPLEMENTED }
+    cluster.node(1).serve(
+      { get, remove },
+      {
+        get: (_, answer) => answer(++calls.get < 3 ? noRoute : null, {}),
+        remove: (_, answer) => answer(++calls.remove < 2 ? noRoute : null, {}),
+      },
+    )
     const queue = (await cluster.client()).queue('q')
-    await assert.rejects(queue.work(assert.fail).done, /nodes must be upgraded before/)
-    await assert.rejects(queue.remove('a'), /nodes must be upgraded before/)
-    cluster.node(2).serve({ remove }, { remove: (_, answer) => answer(null, { removed: true }) })
-    assert.equal(await queue.remove('a'), true)
+    assert.equal(await queue.get('a'), undefined)
+    await assert.rejects(queue.remove('a'), { code: 'INDOUBT' })
+    assert.deepEqual(calls, { get: 3, remove: 1 })
   }))
 
 test('a read leaves a node that hangs, and a removal is repeated only if it was not sent', () =>
