@@ -231,7 +231,7 @@ func (q *Queue[T]) cancel(ctx context.Context, added string) (bool, error) {
 	if refusal == nil || ctx.Err() != nil {
 		return response.Removed, refusal
 	}
-	// XDEL needs fewer rights and no JobService, and is safe after a call in doubt, since no other job gets this entry.
+	// XDEL needs fewer rights, and is safe after a call in doubt, since no other job gets this entry.
 	var doubt error
 	if errors.Is(refusal, ErrInDoubt) {
 		doubt = refusal

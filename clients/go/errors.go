@@ -105,13 +105,6 @@ type linkError struct{ address, reason string }
 
 func (e linkError) Error() string { return e.address + ": " + e.reason }
 
-// oldNode means that a node has no JobService.
-type oldNode struct{ address string }
-
-func (e oldNode) Error() string {
-	return "slotcast: " + e.address + " has no JobService: nodes must be upgraded before libraries"
-}
-
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrInvalid, fmt.Errorf(format, args...))
 }

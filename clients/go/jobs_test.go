@@ -83,14 +83,18 @@ func TestAClusterThatIsTooOldForAJobIsNamed(t *testing.T) {
 	equal(t, len(f.marks()), 3)
 }
 
-func TestAnOldNodeIsNamed(t *testing.T) {
-	f := newFake(t)
-	f.jobs = func(grpc.ServerStream) error { return status.Error(codes.Unimplemented, "") }
-	q := NewQueue[int](f.connect(t), "q", nil)
-	_, ended := work(t, q, nil, func(context.Context, Job[int]) error { return nil })
-	for _, err := range []error{q.Wait(t.Context(), "a", nil), next(t, ended)} {
-		equal(t, strings.HasSuffix(fmt.Sprint(err), "nodes must be upgraded before libraries"), true)
+func TestAWaitOutlastsAProxyWithoutARoute(t *testing.T) {
+	t.Parallel()
+	f, backAt := newFake(t), time.Now().Add(defaultTimeout+time.Second)
+	f.jobs = func(call grpc.ServerStream) error {
+		if time.Now().Before(backAt) {
+			return status.Error(codes.Unimplemented, "")
+		}
+		return call.SendMsg(&pb.JobServiceWaitResponse{Job: &pb.Job{State: pb.JobState_JOB_STATE_DONE}})
 	}
+	q := NewQueue[int](f.connect(t), "q", nil)
+	is(t, second(q.Remove(t.Context(), "a")), ErrInDoubt)
+	check(t, q.Wait(t.Context(), "a", nil))
 }
 
 func TestARemovalInDoubtIsNotRepeated(t *testing.T) {

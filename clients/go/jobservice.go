@@ -71,7 +71,7 @@ func (n *node) invoke(ctx, life context.Context, method string, request, respons
 	case nil:
 		_ = call.RecvMsg(&emptypb.Empty{}) // hanging up before the status would reset the stream
 		return false, nil
-	case *ReplyError, oldNode:
+	case *ReplyError:
 		return leavesDoubt(err), err
 	default:
 		return true, err
@@ -89,8 +89,6 @@ func (s stream) receiveOfJobs(frame any) error {
 			reply.retryDelay = 100 * time.Millisecond
 		}
 		return reply
-	case code == codes.Unimplemented:
-		return oldNode{s.node.address}
 	}
 	return s.received(err)
 }

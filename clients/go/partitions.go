@@ -130,7 +130,7 @@ func (q *Queue[T]) locateAfter(ctx context.Context, wrongType error) (layout, er
 	if err == nil && found.keys == nil || hasCode(err, "WRONGTYPE") {
 		return found, wrongType
 	}
-	if _, isOld := errors.AsType[oldNode](err); isOld || isPermanent(err) {
+	if isPermanent(err) {
 		err = fmt.Errorf("%w (asked for its partitions: %w)", wrongType, err)
 	}
 	return found, err

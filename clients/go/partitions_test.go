@@ -117,7 +117,7 @@ func TestASilentPartitionHoldsUpNoOther(t *testing.T) {
 func TestWrongTypeStaysIfNoNodeCanBeAsked(t *testing.T) {
 	for _, name := range []string{"q", "\xff"} {
 		f := newFake(t, fails("WRONGTYPE", ""))
-		f.jobs = func(grpc.ServerStream) error { return status.Error(codes.Unimplemented, "") }
+		f.jobs = func(grpc.ServerStream) error { return status.Error(codes.PermissionDenied, "NOPERM") }
 		_, err := NewQueue[int](f.connect(t), name, nil).Add(t.Context(), 1, nil)
 		equal(t, hasCode(err, "WRONGTYPE"), true)
 	}

@@ -15,10 +15,10 @@ const (
 
 // route leads the attempts of one operation to the leader of a slot.
 type route struct {
-	cluster                                 *cluster
-	slot                                    int
-	failures, redirects, refusals, oldNodes int
-	tried                                   []string // with everySlot
+	cluster                       *cluster
+	slot                          int
+	failures, redirects, refusals int
+	tried                         []string // with everySlot
 }
 
 func (r *route) node() (*node, error) {
@@ -45,11 +45,6 @@ func (r *route) learn(n *node, err error) (wait time.Duration, again bool) {
 		}
 	case linkError:
 		r.cluster.avoid(n.address, true)
-	case oldNode:
-		r.cluster.avoid(n.address, true)
-		if r.oldNodes++; r.oldNodes > r.cluster.size() {
-			return 0, false
-		}
 	case *ReplyError:
 		if err.refusesLogin() {
 			if r.refusals++; r.refusals == loginAttempts {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"reflect"
 	"time"
@@ -48,7 +49,7 @@ func (q *Queue[T]) Run(ctx context.Context, data T, result any, options *AddOpti
 // Wait waits until the job with this id is done. If the job's result was kept, Wait unmarshals it into result, which
 // must be a pointer or nil. Wait fails with [ErrJobDead], [ErrJobUnknown], [ErrResultDropped] or the context's error.
 //
-// If the context has no deadline, Wait goes on for as long as it takes, unless no node answers for about 10 seconds.
+// If the context has no deadline, Wait goes on for as long as it takes, even while no node answers.
 func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
 	return q.wait(ctx, "", id, result, false)
 }
@@ -57,8 +58,11 @@ func (q *Queue[T]) wait(ctx context.Context, tenant, id string, result any, need
 	if err := cmp.Or(q.err, checkResult(result)); err != nil {
 		return err
 	}
+	_, hasDeadline := ctx.Deadline()
 	for {
 		switch job, err := q.waitOnce(ctx, tenant, id); {
+		case errors.Is(err, context.DeadlineExceeded) && !hasDeadline:
+			// Only the default timeout of one slice has passed.
 		case err != nil || job == nil:
 			return cmp.Or(err, ErrJobUnknown)
 		case job.State == pb.JobState_JOB_STATE_DEAD:

@@ -38,9 +38,6 @@ func (w *worker) call(ctx context.Context, n *node) error {
 		w.slot = everySlot
 		return errRelocated
 	}
-	if _, old := err.(oldNode); old && w.open.Resumes {
-		err = linkError{n.address, err.Error()} // the node that has served this worker may come back
-	}
 	if now := time.Now(); w.warnAt.IsZero() {
 		w.warnAt = now.Add(warnAfter)
 	} else if now.After(w.warnAt) && ctx.Err() == nil {
