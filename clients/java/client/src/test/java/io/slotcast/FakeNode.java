@@ -5,6 +5,7 @@ package io.slotcast;
 import io.grpc.InsecureServerCredentials;
 import io.grpc.Server;
 import io.grpc.ServerCredentials;
+import io.grpc.Status;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -12,6 +13,7 @@ import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import slotcast.v1.ClusterServiceGrpc;
@@ -32,6 +34,8 @@ public final class FakeNode implements AutoCloseable {
   public volatile Topology topology = Topology.getDefaultInstance();
   public volatile Function<String, CallResult.Builder> onCommand =
       name -> CallResult.newBuilder().setReply(Reply.newBuilder().setSimple(address()));
+  /** How many of the next sessions end as they do at a proxy without a route. */
+  public final AtomicInteger unrouted = new AtomicInteger();
 
   private final Server server;
 
@@ -98,6 +102,10 @@ public final class FakeNode implements AutoCloseable {
 
     @Override
     public StreamObserver<SessionRequest> session(StreamObserver<SessionResponse> caller) {
+      if (unrouted.getAndDecrement() > 0) {
+        caller.onError(Status.UNIMPLEMENTED.asException());
+        return onFrames(_ -> {});
+      }
       return onFrames(frame -> frame.getCallsList().forEach(call -> {
         String name = call.getArgv(0).toStringUtf8();
         commands.add(name);

@@ -6,11 +6,19 @@ import static io.slotcast.Expect.fails;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import com.google.protobuf.ByteString;
+import io.grpc.stub.StreamObserver;
+import io.slotcast.jobs.JobState;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import slotcast.v1.CommandServiceOuterClass.CallResult;
+import slotcast.v1.JobServiceGrpc;
+import slotcast.v1.JobServiceOuterClass.JobServiceWaitRequest;
+import slotcast.v1.JobServiceOuterClass.JobServiceWaitResponse;
 
 class RetriesTest {
   private static CallResult.Builder error(String text, String reason) {
@@ -30,6 +38,35 @@ class RetriesTest {
       assertEquals(leader.address(), client.call("SET", "foo", 1));
       assertEquals(leader.address(), client.call("GET", "foo"));
       assertEquals(List.of("SET"), follower.commands);
+    }
+  }
+
+  @Test
+  void aTailOutlastsAProxyWithoutARoute() throws IOException {
+    try (var node = new FakeNode(); var client = FakeNode.clientOf(node.address()).connect()) {
+      node.unrouted.set(3);
+      try (var tail = client.tail("orders", "$", _ -> {})) {
+        tail.ready().join();
+      }
+    }
+  }
+
+  @Test
+  void aWaitOutlastsTheDeadlineOfItsClient() throws IOException {
+    var attempts = new AtomicInteger();
+    var jobs = new JobServiceGrpc.AsyncService() {
+      @Override
+      public void wait(JobServiceWaitRequest request, StreamObserver<JobServiceWaitResponse> caller) {
+        // The first attempt gets no answer, so its slice runs out of time.
+        if (attempts.incrementAndGet() == 1) return;
+        var response = JobServiceWaitResponse.newBuilder();
+        response.getJobBuilder().setStateValue(JobState.DONE.ordinal() + 1).setResult(ByteString.copyFromUtf8("7"));
+        FakeNode.answer(caller, response.build());
+      }
+    };
+    try (var node = new FakeNode(jobs);
+        var client = Slotcast.builder(node.address()).deadline(Duration.ofMillis(100)).connectLazily()) {
+      assertEquals(7, client.queue("q", Integer.class).await("a", Integer.class, Duration.ofMinutes(1)));
     }
   }
 

@@ -52,13 +52,6 @@ public final class Errors {
     }
   }
 
-  /** A node lacks the service. */
-  public static final class OldNode extends SlotcastException {
-    OldNode(String address, @Nullable String service) {
-      super(address + " has no " + service + ": nodes must be upgraded before libraries");
-    }
-  }
-
   /** The error of a future, or of a call on a {@link Node}. */
   public static RuntimeException of(Throwable error) {
     boolean wraps = error instanceof CompletionException || error instanceof ExecutionException

@@ -184,7 +184,6 @@ public final class Node extends Channel {
   private SlotcastException explain(MethodDescriptor<?, ?> method, Status status, Metadata trailers, Tracer tracer) {
     ReplyException reply = Errors.reply(status, trailers, method.getType().clientSendsOneMessage());
     if (reply != null) return reply;
-    if (status.getCode() == Status.Code.UNIMPLEMENTED) return new Errors.OldNode(address, method.getServiceName());
     String reason =
         Objects.requireNonNullElse(givenUp, tracer.late ? "there is no connection yet" : Errors.reason(status));
     boolean sent = tracer.sent;

@@ -21,7 +21,6 @@ public final class Route {
   private int failures;
   private int redirects;
   private int refusals;
-  private int oldNodes;
 
   public Route(Cluster cluster, int slot) {
     this.cluster = cluster;
@@ -37,7 +36,6 @@ public final class Route {
     failures = 0;
     redirects = 0;
     refusals = 0;
-    oldNodes = 0;
   }
 
   /** Takes the error of an attempt, and returns the milliseconds until the next one, or {@link #GIVE_UP}. */
@@ -49,9 +47,6 @@ public final class Route {
       if (slots.learnLeader(redirect.moved, node.address()) && ++redirects <= REDIRECTS_AT_ONCE) return 0;
     } else if (error instanceof Errors.Link) {
       slots.avoid(node.address(), true);
-    } else if (error instanceof Errors.OldNode) {
-      slots.avoid(node.address(), true);
-      if (++oldNodes > slots.addresses().size()) return GIVE_UP;
     } else if (Errors.refusesLogin(error)) {
       if (++refusals >= LOGIN_ATTEMPTS) return GIVE_UP;
       slots.avoid(node.address(), false);

@@ -122,7 +122,6 @@ final class Batch {
     isInFlight = false;
     if (failure == null) return take(response);
     RuntimeException error = isAddBatch ? Errors.ofBatch(failure) : Errors.of(failure);
-    if (error instanceof Errors.OldNode) cluster.learnVersion(0);
     note(error);
     throw error;
   }

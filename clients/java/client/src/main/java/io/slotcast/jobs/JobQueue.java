@@ -5,7 +5,9 @@ package io.slotcast.jobs;
 import com.fasterxml.jackson.databind.JavaType;
 import com.google.protobuf.ByteString;
 import io.grpc.MethodDescriptor;
+import io.slotcast.UnavailableException;
 import io.slotcast.internal.Cluster;
+import io.slotcast.internal.Errors;
 import io.slotcast.internal.Safety;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -752,7 +754,12 @@ public final class JobQueue<T> {
       if (by.hasTenant()) request.setTenant(by.getTenant());
       request.setTimeout(Values.wire(Duration.ofNanos(nanos)));
       passError(ask(JobServiceGrpc.getWaitMethod(), request.build(), Safety.REPEATABLE, nanos)
-          .thenAccept(response -> take(by, response)));
+          .handle((response, failure) -> {
+            if (failure == null) take(by, response);
+            else if (Errors.of(failure) instanceof UnavailableException && endsAt - System.nanoTime() > 0) next(by);
+            else throw Errors.of(failure);
+            return null;
+          }));
     }
 
     private static String idOf(JobSelector by) {

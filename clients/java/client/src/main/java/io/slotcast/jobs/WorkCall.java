@@ -6,7 +6,6 @@ import io.grpc.CallOptions;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.slotcast.ReplyException;
 import io.slotcast.internal.Cluster;
 import io.slotcast.internal.Errors;
 import io.slotcast.internal.Log;
@@ -169,11 +168,7 @@ final class WorkCall {
         return;
       }
       long wait = route.learn(node, error);
-      if (wait == Route.GIVE_UP) {
-        // If the other nodes are too old, the one that has served this worker may come back.
-        if (error instanceof ReplyException || !open.getResumes()) throw error;
-        route.reset();
-      }
+      if (wait == Route.GIVE_UP) throw error;
       dueAt = Cluster.now() + wait;
       if (Cluster.now() < warnAt) return;
       warnAt = Cluster.now() + WARN_EVERY_MS;
