@@ -77,8 +77,10 @@ class FakeNode:
                 if call.tag:
                     self.calls.append(call)
                     outcome = self.outcomes.pop(0) if self.outcomes else outcome
-                if isinstance(outcome, grpc.StatusCode):
-                    await context.abort(outcome, "NOAUTH" if outcome.name == "UNAUTHENTICATED" else "ended")
+                if outcome == grpc.StatusCode.UNAUTHENTICATED:
+                    await context.abort(outcome, "NOAUTH", (("slotcast-code", "NOAUTH"),))
+                elif isinstance(outcome, grpc.StatusCode):
+                    await context.abort(outcome, "ended")
                 elif outcome:
                     results = [CallResult(tag=call.tag, **outcome)]
                     yield SessionResponse(results=results, cluster_version=self.version).SerializeToString()

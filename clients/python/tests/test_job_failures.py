@@ -51,21 +51,6 @@ async def test_no_job_overtakes_one_of_its_order() -> None:
         assert [call.argv[4] for call in node.calls] == [b"1", b"1", b"2"]
 
 
-async def test_old_nodes_are_passed_over_and_then_named() -> None:
-    async def get(request: bytes, context: Any) -> bytes:
-        return b""
-
-    async with (
-        fake_node() as old,
-        fake_node(Get=grpc.unary_unary_rpc_method_handler(get)) as new,
-        connect([old.address, new.address]) as client,
-    ):
-        client._link.cluster.slots.suspect(new.address)
-        assert await client.queue("q").get("a") is None
-        with pytest.raises(ReplyError, match="upgrade the nodes before"):
-            await client.queue("q").work(lambda job: asyncio.sleep(0)).wait()
-
-
 async def test_a_removal_is_repeated_only_if_it_was_refused() -> None:
     trailers = [(("slotcast-code", "CLUSTERDOWN"),), (), ()]
 
@@ -90,6 +75,33 @@ def answering(*answers: Message | grpc.StatusCode) -> tuple[Any, list[bytes]]:
         return answer.SerializeToString()
 
     return grpc.unary_unary_rpc_method_handler(handle), requests
+
+
+@pytest.mark.parametrize("name", ["UNIMPLEMENTED", "UNAUTHENTICATED", "PERMISSION_DENIED", "FAILED_PRECONDITION"])
+async def test_the_status_of_a_proxy_is_a_broken_call(name: str) -> None:
+    status = grpc.StatusCode[name]
+    get, _ = answering(status, status, wire.JobServiceGetResponse())
+    remove, removals = answering(status)
+    async with fake_node(Get=get, Remove=remove) as node, connect(node.address) as client:
+        assert await client.queue("q").get("a") is None
+        with pytest.raises(InDoubtError):
+            await client.queue("q").remove("a")
+    assert len(removals) == 1
+
+
+async def test_a_wait_outlasts_the_deadline_of_its_client(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("slotcast._queue._WAIT_SLICE", 0)
+    is_back = asyncio.Event()
+
+    async def wait(request: bytes, context: Any) -> bytes:
+        if not is_back.is_set():
+            await context.abort(grpc.StatusCode.UNIMPLEMENTED, "no route")
+        return wire.JobServiceWaitResponse(job={"state": "JOB_STATE_DONE", "result": b"7"}).SerializeToString()
+
+    handler: Any = grpc.unary_unary_rpc_method_handler(wait)
+    async with fake_node(Wait=handler) as node, connect(node.address, deadline=1) as client:
+        asyncio.get_running_loop().call_later(1.2, is_back.set)
+        assert await client.queue("q").wait("a") == 7
 
 
 async def test_cancel_is_repeated_and_in_doubt_only_if_that_removes_nothing() -> None:
@@ -147,18 +159,18 @@ async def test_a_call_leaves_a_hung_node_but_not_a_slow_one(
 ) -> None:
     monkeypatch.setattr("slotcast._job_service.PATIENCE", 0.75)
     monkeypatch.setattr("slotcast._job_service._PROBE_AFTER", 0.1)
-    requests: list[bytes] = []
+    peers: list[str] = []
 
     async def configure(request: bytes, context: Any) -> bytes:
-        requests.append(request)
-        await asyncio.sleep(1.2 + topology_delay if len(requests) == 1 else 0)
+        peers.append(context.peer())
+        await asyncio.sleep(1.2 + topology_delay if len(peers) == 1 else 0)
         return b""
 
     handler: Any = grpc.unary_unary_rpc_method_handler(configure)
     async with fake_node(Configure=handler) as node, connect(node.address) as client:
         node.topology_delay = topology_delay
         await client.queue("q").configure(paused=True)
-    assert len(requests) == attempts
+    assert len(peers) == len(set(peers)) == attempts, "each attempt has a new connection"
 
 
 async def test_a_new_call_repeats_the_starts_of_its_jobs() -> None:

@@ -72,7 +72,11 @@ async def test_outcomes_keep_their_places_when_one_partition_fails() -> None:
 
 @pytest.mark.parametrize("key", ["q", b"\xff"])
 async def test_wrongtype_stays_if_no_node_can_be_asked(key: str | bytes) -> None:
-    async with fake_node() as node, aio.connect(node.address) as client:
+    async def locate(request: bytes, context: Any) -> None:
+        await context.abort(grpc.StatusCode.PERMISSION_DENIED, "NOPERM no", (("slotcast-code", "NOPERM no"),))
+
+    handler: Any = grpc.unary_unary_rpc_method_handler(locate)
+    async with fake_node(Locate=handler) as node, aio.connect(node.address) as client:
         node.outcomes = [error("WRONGTYPE list")]
         with pytest.raises(ReplyError, match=r"^WRONGTYPE list"):
             await client.queue(key).add(1)

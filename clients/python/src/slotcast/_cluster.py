@@ -3,8 +3,9 @@
 import asyncio
 import contextlib
 import copy
+import weakref
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Self
 
 import grpc
 from google.protobuf.message import Message
@@ -41,6 +42,36 @@ _OPTIONS = (
 )
 
 
+class Line:
+    """A channel to one node. Use it within `async with`, which keeps it open."""
+
+    def __init__(self, address: str, channel: grpc.aio.Channel) -> None:
+        self.address = address
+        self.channel = channel
+        self.is_retired = False
+        self._users = 0
+
+    async def __aenter__(self) -> Self:
+        self._users += 1
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self._users -= 1
+        await self._close_if_over()
+
+    async def retire(self) -> None:
+        """Later calls dial again, since the network may have dropped the connection without a word.
+
+        Its other calls go on, because the silence may only be that of a large message.
+        """
+        self.is_retired = True
+        await self._close_if_over()
+
+    async def _close_if_over(self) -> None:
+        if self.is_retired and not self._users:
+            await self.channel.close(None)
+
+
 class Cluster:
     def __init__(self, target: Target) -> None:
         self.version: int | None = None
@@ -61,7 +92,8 @@ class Cluster:
         self.unreached = UnreachedAddresses(self._given)
         self.calls = Calls(is_closed)
         self._seeds = seeds
-        self._channels: dict[str, grpc.aio.Channel] = {}
+        self._lines: dict[str, Line] = {}
+        self._all_lines: weakref.WeakSet[Line] = weakref.WeakSet()
         self._is_closed = is_closed
         self._is_discovered = False
         self._discovery: asyncio.Task[None] | None = None
@@ -85,14 +117,28 @@ class Cluster:
             text += f" (that looks like a Redis port; the gRPC port is {DEFAULT_PORT} by default)"
         raise ConnectError(f"no cluster answers: {text}")
 
-    def call(self, address: str, method: str, response: type[Message]) -> grpc.aio.StreamStreamCall[Any, Any]:
-        begin = self._channel(address).stream_stream(f"/slotcast.v1.{method}", _serialize, response.FromString)
+    def line(self, address: str) -> Line:
+        self.check_open()
+        if address not in self._lines or self._lines[address].is_retired:
+            options: Options = [*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address)))]
+            if self._pems and (host := address.rpartition(":")[0]).endswith("."):
+                options.append(("grpc.ssl_target_name_override", host[:-1]))  # TLS allows no final dot
+            self._lines[address] = Line(address, _process.channel_opener()(address, options, self._pems))
+            self._all_lines.add(self._lines[address])
+        if not self._is_discovered:
+            self._is_discovered, self._discovery = True, asyncio.create_task(self._discover_meanwhile())
+        return self._lines[address]
+
+    def call(self, line: Line, method: str, response: type[Message]) -> grpc.aio.StreamStreamCall[Any, Any]:
+        self.check_open()
+        begin = line.channel.stream_stream(f"/slotcast.v1.{method}", _serialize, response.FromString)
         return begin(metadata=self._metadata)
 
     async def ask[Response: Message](
-        self, address: str, method: str, request: Message, response: type[Response]
+        self, line: Line, method: str, request: Message, response: type[Response]
     ) -> Response:
-        begin = self._channel(address).unary_unary(f"/slotcast.v1.{method}", _serialize, response.FromString)
+        self.check_open()
+        begin = line.channel.unary_unary(f"/slotcast.v1.{method}", _serialize, response.FromString)
         task = asyncio.current_task()
         assert task
         cancels = task.cancelling()
@@ -105,13 +151,14 @@ class Cluster:
             if self._is_closed:
                 raise ClosedError("the client is closed") from None
             raise
-        self.unreached.reached(address)
+        self.unreached.reached(line.address)
         return answer
 
-    async def dial(self, address: str) -> grpc.ChannelConnectivity:
+    async def dial(self, line: Line) -> grpc.ChannelConnectivity:
         """Waits for the outcome of a dial. One that hangs goes on, since the link may only be slow."""
         for _ in range(round(_DIAL_PATIENCE / _POLL_SECONDS)):
-            if (state := self._channel(address).get_state(try_to_connect=True)) not in DIALLING:
+            self.check_open()
+            if (state := line.channel.get_state(try_to_connect=True)) not in DIALLING:
                 break
             await asyncio.sleep(_POLL_SECONDS)
         return state
@@ -125,7 +172,7 @@ class Cluster:
         if self._discovery:
             self._discovery.cancel()
             await asyncio.wait([self._discovery])
-        await asyncio.gather(*(channel.close(None) for channel in self._channels.values()))
+        await asyncio.gather(*(line.channel.close(None) for line in self._all_lines))
 
     async def _discover_meanwhile(self) -> None:
         """Calls find their nodes by redirects until it ends, and report a refused login themselves."""
@@ -135,29 +182,19 @@ class Cluster:
 
     async def _ask(self, seed: str, reasons: dict[str, str]) -> None:
         method = "/slotcast.v1.ClusterService/GetTopology"
-        ask = self._channel(seed).unary_unary(method, bytes, GetTopologyResponse.FromString)
         backoff = Backoff()
         task = asyncio.current_task()
         # A call that fails just as it is cancelled swallows the cancellation.
         while task and not task.cancelling():
             await backoff.wait()
             try:
-                return self.slots.load((await ask(b"", metadata=self._metadata)).topology, seed)
+                async with self.line(seed) as line:
+                    ask = line.channel.unary_unary(method, bytes, GetTopologyResponse.FromString)
+                    return self.slots.load((await ask(b"", metadata=self._metadata)).topology, seed)
             except grpc.aio.AioRpcError as error:
                 if isinstance(failure := failure_of_status(error, seed), ReplyError):
                     raise failure from None
                 reasons[seed] = error.details() or error.code().name
-
-    def _channel(self, address: str) -> grpc.aio.Channel:
-        self.check_open()
-        if address not in self._channels:
-            options: Options = [*_OPTIONS, ("grpc.enable_http_proxy", int(may_use_proxy(address)))]
-            if self._pems and (host := address.rpartition(":")[0]).endswith("."):
-                options.append(("grpc.ssl_target_name_override", host[:-1]))  # TLS allows no final dot
-            self._channels[address] = _process.channel_opener()(address, options, self._pems)
-        if not self._is_discovered:
-            self._is_discovered, self._discovery = True, asyncio.create_task(self._discover_meanwhile())
-        return self._channels[address]
 
 
 def _serialize(frame: Message) -> bytes:

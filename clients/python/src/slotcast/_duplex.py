@@ -42,10 +42,6 @@ class Duplex[Frame: Message]:
     ) -> NoReturn:
         """Raises Retry or ReplyError when the call ends, and whatever `receive` raises."""
         unreached = self._cluster.unreached
-        if await self._cluster.dial(self.address) in DIALLING:
-            self._cluster.slots.suspect(self.address)
-            raise Retry(unreached.explain(self.address, f"{self.address} cannot be reached"))
-        call = self._cluster.call(self.address, self._method, self._response)
         explain = explain_end or self._explain_end
 
         async def write() -> None:
@@ -70,20 +66,26 @@ class Duplex[Frame: Message]:
                 return error
             return explain(None, self.address)
 
-        writer, reader = asyncio.create_task(write()), asyncio.create_task(read())
-        try:
-            # Counts ticks and not time, or a blocked event loop would look like a silent node.
-            while self._quiet < self.patience:
-                await asyncio.wait([reader], timeout=_TICK)
-                if reader.done():
-                    raise Retry(f"the call to {self.address} was cancelled") if reader.cancelled() else reader.result()
-                self._quiet = self._quiet + _TICK if self._is_reading and expects_frame(self._quiet) else 0
-            self._cluster.slots.suspect(self.address)
-            raise Silence(unreached.explain(self.address, f"{self.address} does not answer"))
-        finally:
-            call.cancel()
-            writer.cancel()
-            reader.cancel()
+        async with self._cluster.line(self.address) as line:
+            if await self._cluster.dial(line) in DIALLING:
+                self._cluster.slots.suspect(self.address)
+                raise Retry(unreached.explain(self.address, f"{self.address} cannot be reached"))
+            call = self._cluster.call(line, self._method, self._response)
+            writer, reader = asyncio.create_task(write()), asyncio.create_task(read())
+            try:
+                # Counts ticks and not time, or a blocked event loop would look like a silent node.
+                while self._quiet < self.patience:
+                    await asyncio.wait([reader], timeout=_TICK)
+                    if reader.done():
+                        raise Retry(f"{self.address}: the call is cancelled") if reader.cancelled() else reader.result()
+                    self._quiet = self._quiet + _TICK if self._is_reading and expects_frame(self._quiet) else 0
+                self._cluster.slots.suspect(self.address)
+                await line.retire()
+                raise Silence(unreached.explain(self.address, f"{self.address} does not answer"))
+            finally:
+                call.cancel()
+                writer.cancel()
+                reader.cancel()
 
     def _explain_end(self, error: grpc.aio.AioRpcError | None, address: str) -> Exception:
         self._cluster.slots.suspect(address)

@@ -7,16 +7,15 @@ from collections.abc import AsyncIterator, Callable
 import grpc
 from google.protobuf.message import Message
 
-from ._cluster import DIALLING, Cluster
+from ._cluster import DIALLING, Cluster, Line
 from ._duplex import PATIENCE
 from ._errors import ClosedError, DeadlineError, InDoubtError, ReplyError
 from ._generated.cluster_service_pb2 import GetTopologyRequest, GetTopologyResponse
-from ._retry import ELSEWHERE, Backoff, Retry, Silence, details_of, failure_of_status, refusal_of
+from ._retry import ELSEWHERE, Backoff, Retry, Silence, details_of, failure_of_status, is_from_node, refusal_of
 from ._slots import slot_of
 
 _PROBE_AFTER = 0.75
 _REPEATABLE_WRITES = ("Add", "Configure", "ConfigureTenant", "Seek", "Delete", "Signal")
-_TOO_OLD = "upgrade the nodes before the libraries"
 
 
 class Route:
@@ -26,7 +25,6 @@ class Route:
         self.cluster = cluster
         self.slot = None if key is None else slot_of(key)
         self._tried: set[str] = set()
-        self._old: set[str] = set()
 
     def next_address(self) -> str:
         slots = self.cluster.slots
@@ -38,16 +36,10 @@ class Route:
         return address
 
     def reached(self, address: str) -> None:
-        self._tried, self._old = {address}, set()
+        self._tried = {address}
 
     def failure(self, error: grpc.aio.AioRpcError, address: str) -> Retry | ReplyError:
-        if error.code() == grpc.StatusCode.UNIMPLEMENTED:
-            self._old.add(address)
-            if self._old.issuperset(self.cluster.slots.addresses):
-                return ReplyError(f"ERR no node has JobService: {_TOO_OLD}", reason="NOT_UPGRADED")
-            return Retry(f"{address} has no JobService: {_TOO_OLD}")
-        trailers = dict(tuple(error.trailing_metadata() or ()))
-        if "slotcast-code" in trailers and error.code() != grpc.StatusCode.INTERNAL:
+        if is_from_node(error) and error.code() != grpc.StatusCode.INTERNAL:
             refusal, has_delay = refusal_of(error), "google.rpc.RetryInfo" in details_of(error)
             if has_delay or refusal.code in (*ELSEWHERE, "INDOUBT", "TRYAGAIN"):
                 return Retry(str(refusal), in_doubt=refusal.code == "INDOUBT")
@@ -58,8 +50,7 @@ class Route:
 
     def unreachable(self, address: str, text: str) -> str:
         self.cluster.slots.suspect(address)
-        hint = f" (other nodes have no JobService: {_TOO_OLD})" if self._old else ""
-        return self.cluster.unreached.explain(address, text) + hint
+        return self.cluster.unreached.explain(address, text)
 
 
 async def ask[Response: Message](
@@ -86,32 +77,36 @@ async def ask[Response: Message](
                 await backoff.wait()
                 cluster.check_open()
                 address = route.next_address()
-                state = await cluster.dial(address)
-                # The status of a failed call does not tell whether it was sent.
-                if state in DIALLING or ((is_once or ends_doubt) and state != grpc.ChannelConnectivity.READY):
-                    retry = Retry(route.unreachable(address, f"{address} cannot be reached"))
-                    continue
-                is_sent = True
-                try:
-                    async with _while_alive(cluster, address, blocks, patience):
-                        answer = await cluster.ask(address, f"JobService/{method}", request, response)
-                    if in_doubt and ends_doubt and not ends_doubt(answer):
-                        break
-                    return answer
-                except TimeoutError:
-                    retry = Silence(route.unreachable(address, f"{address} does not answer"), in_doubt=True)
-                    patience = min(patience + PATIENCE, 12 * PATIENCE)  # it may be a large page on a slow network
-                except grpc.aio.AioRpcError as error:
-                    if isinstance(failure := route.failure(error, address), ReplyError):
-                        if in_doubt and ends_doubt:
+                async with cluster.line(address) as line:
+                    state = await cluster.dial(line)
+                    # The status of a failed call does not tell whether it was sent.
+                    if state in DIALLING or ((is_once or ends_doubt) and state != grpc.ChannelConnectivity.READY):
+                        retry = Retry(route.unreachable(address, f"{address} cannot be reached"))
+                        continue
+                    is_sent = True
+                    try:
+                        async with _while_alive(cluster, line, blocks, patience):
+                            answer = await cluster.ask(line, f"JobService/{method}", request, response)
+                        if in_doubt and ends_doubt and not ends_doubt(answer):
                             break
-                        raise failure from None
-                    retry = failure
+                        return answer
+                    except TimeoutError:
+                        await line.retire()
+                        retry = Silence(route.unreachable(address, f"{address} does not answer"), in_doubt=True)
+                        patience = min(patience + PATIENCE, 12 * PATIENCE)  # it may be a large page on a slow network
+                    except grpc.aio.AioRpcError as error:
+                        if isinstance(failure := route.failure(error, address), ReplyError):
+                            if in_doubt and ends_doubt:
+                                break
+                            raise failure from None
+                        retry = failure
                 in_doubt, is_sent = in_doubt or retry.in_doubt, False
         end: Exception = retry
     except TimeoutError:
         if is_sent:
-            cluster.slots.suspect(address)  # so that calls with short deadlines also get past a hung node
+            # Calls with short deadlines must also get past a hung node, or a silent connection.
+            cluster.slots.suspect(address)
+            await line.retire()
         end = DeadlineError(f"the deadline passed: {retry}")
     except ClosedError as closed:
         end = closed
@@ -121,7 +116,7 @@ async def ask[Response: Message](
 
 
 @contextlib.asynccontextmanager
-async def _while_alive(cluster: Cluster, address: str, blocks: float, patience: float) -> AsyncIterator[None]:
+async def _while_alive(cluster: Cluster, line: Line, blocks: float, patience: float) -> AsyncIterator[None]:
     """Raises TimeoutError if the node hangs. One that answers other calls is only slow, and may finish its work."""
 
     async def probe() -> None:
@@ -129,7 +124,7 @@ async def _while_alive(cluster: Cluster, address: str, blocks: float, patience: 
         while not silence.expired():
             silence.reschedule(asyncio.get_running_loop().time() + patience)
             with contextlib.suppress(grpc.aio.AioRpcError, ClosedError):
-                await cluster.ask(address, "ClusterService/GetTopology", GetTopologyRequest(), GetTopologyResponse)
+                await cluster.ask(line, "ClusterService/GetTopology", GetTopologyRequest(), GetTopologyResponse)
             if not silence.expired():
                 silence.reschedule(None)
             await asyncio.sleep(_PROBE_AFTER)

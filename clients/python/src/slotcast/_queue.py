@@ -39,7 +39,7 @@ from ._tenants import PARKED_FILTER_VERSION, TENANTS_VERSION, JobFilter, tenant_
 from ._worker import Worker
 
 # Seconds. A wait comes in slices, which show a hung node, and in short ones while other waits have no room.
-_WAIT_SLICE = 2.0
+_WAIT_SLICE = 1.5
 _CROWDED_WAIT_SLICE = 0.25
 _RUN_REMEMBERED_MS = 60_000
 # A call that returns an incomplete page of tenants has counted for 5 seconds.
@@ -600,8 +600,6 @@ class Queue[Data]:
                     try:
                         found = await self._wait_a_while(request, end)
                     except DeadlineError as error:
-                        if limit == math.inf:
-                            raise
                         last = str(error)
                         continue
                     if not found.HasField("job"):

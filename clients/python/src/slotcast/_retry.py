@@ -18,10 +18,8 @@ ELSEWHERE = {"CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY", "UNBLOCKED"}
 _STATUS_DETAILS_FIELD = 3
 _REFUSALS = {
     grpc.StatusCode.FAILED_PRECONDITION,
-    grpc.StatusCode.INVALID_ARGUMENT,
     grpc.StatusCode.PERMISSION_DENIED,
     grpc.StatusCode.UNAUTHENTICATED,
-    grpc.StatusCode.UNIMPLEMENTED,
 }
 
 
@@ -57,6 +55,11 @@ def failure_of(outcome: Redirect | Error, slots: SlotMap, address: str) -> Retry
     return Retry(outcome.text, delay, in_doubt=outcome.code == "INDOUBT", reason=error.reason)
 
 
+def is_from_node(error: grpc.aio.AioRpcError) -> bool:
+    """Any other status may be that of a proxy, such as UNIMPLEMENTED for 404 or PERMISSION_DENIED for 403."""
+    return "slotcast-code" in dict(tuple(error.trailing_metadata() or ()))
+
+
 def details_of(error: grpc.aio.AioRpcError) -> dict[str, bytes]:
     """The details of a call's google.rpc.Status by their types. The stubs for that would be another dependency."""
     packed = dict(tuple(error.trailing_metadata() or ())).get("grpc-status-details-bin")
@@ -73,8 +76,10 @@ def refusal_of(error: grpc.aio.AioRpcError) -> ReplyError:
 
 
 def failure_of_status(error: grpc.aio.AioRpcError, address: str) -> Retry | ReplyError:
-    text = error.details() or error.code().name
-    return refusal_of(error) if error.code() in _REFUSALS else Retry(f"{address}: {text}")
+    # A node refuses a malformed frame without its trailer, but gRPC turns no answer of a proxy into that status.
+    if error.code() == grpc.StatusCode.INVALID_ARGUMENT or (error.code() in _REFUSALS and is_from_node(error)):
+        return refusal_of(error)
+    return Retry(f"{address}: {error.details() or error.code().name}")
 
 
 class Backoff:
