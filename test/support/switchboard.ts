@@ -37,11 +37,16 @@ export async function startSwitchboard(first: number) {
     for (const socket of sockets) silent.add(socket)
   }
 
-  function stop(): void {
-    server.close()
+  /** Closes the existing connections. */
+  function cut(): void {
     for (const socket of sockets) socket.destroy()
   }
 
+  function stop(): void {
+    server.close()
+    cut()
+  }
+
   const own = (server.address() as AddressInfo).port
-  return { port: own, pointAt, silence, stop, [Symbol.dispose]: stop }
+  return { port: own, pointAt, silence, cut, stop, [Symbol.dispose]: stop }
 }
