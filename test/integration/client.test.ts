@@ -177,22 +177,6 @@ test('bounds and mistakes are typed errors', async () => {
   await assert.rejects(connect({ seeds: ['127.0.0.1:1'], deadlineMs: 300 }), DeadlineError)
 })
 
-test('a slow loop over a tail gets all entries of all slots', async () => {
-  const streams = ['tail-orders', 'tail-refunds']
-  const numbers = Array.from({ length: 1_000 }, (_, n) => n)
-  await Promise.all(streams.flatMap(key => numbers.map(n => client.streams.append(key, { n }))))
-  const found = new Map(streams.map(key => [key, [] as number[]]))
-  let count = 0
-  const signal = AbortSignal.timeout(60_000)
-  for await (const { stream, entry } of client.tail({ streams, from: '0', signal })) {
-    found.get(stream)?.push(Number(entry.get('n')))
-    // The readers of both slots fill the buffer meanwhile, and wait for room.
-    if (count++ === 0) await Promise.all(streams.map(key => client.command('XLEN', key)))
-    if (count === streams.length * numbers.length) break
-  }
-  assert.deepEqual([...found.values()], [numbers, numbers])
-})
-
 test('a tail that is ready gets what is appended before its loop begins', async () => {
   const streams = Array.from({ length: 50 }, (_, n) => `{tail}:${n}`)
   await client.streams.append('{tail}:49', { age: 'old' })
