@@ -41,7 +41,7 @@ repeat it.
 | \`UNAVAILABLE\` | The connection is lost, or the node is stopping. | unknown |
 | \`RESOURCE_EXHAUSTED\` | The message is larger than \`cluster.grpc.message_bytes_max\`, or than the client accepts. | useless; unknown if it was an answer |
 | \`INTERNAL\` | The message could not be decoded, or a proxy has reset the call. | useless; unknown behind a proxy |
-| \`UNIMPLEMENTED\` | The service or the call does not exist. | useless |
+| \`UNIMPLEMENTED\` | The service or the call does not exist. A proxy without a route causes this status too, and then a retry may help. | useless |
 `
 
 const RETRY_TEXT: Readonly<Record<Retry, string>> = {

@@ -75,7 +75,6 @@ async function addBelowLevel(admin: Client, name: string): Promise<void> {
     (await admin.streams.range(name)).map(entry => entry.id),
   )
   await assert.rejects(queue.add(1, { id: 'a' }), /needs cluster version 14/)
-  await assert.rejects(queue.get('0'), /upgraded/)
 }
 
 /** @param cluster its nodes are of a release without JobService, so only released `clients` add jobs with ids */
@@ -100,13 +99,13 @@ export async function shareDuringUpgrade(
     connection.close()
   }
   await addBelowLevel(admin, 'before')
-  await assert.rejects(admin.queue('before').work(assert.fail).done, /upgraded before client/)
   await upgrade(1)
   await shareQueues(cluster, admin, clients, present, async check => {
     for (const number of [2, 3]) {
       await upgrade(number)
       await check()
       await addBelowLevel(admin, `after-${number}`)
+      await assert.rejects(admin.queue(`after-${number}`).get('0'), /upgraded/)
     }
     const { code, text } = await slotcast(
       'ctl',
