@@ -189,7 +189,8 @@ export class FullDisks {
       return this.holdsUp(node, shard) ? (reports.statusOf(node)?.room ?? 0) : 0
     }
     const hasRoom = voters.every(voter => roomOf(nodeOf(voter)) >= -reserveBytes * RESULTS_SHARE)
-    const debt = Math.min(0, requests.diskAllowance)
+    // Under a tiny reserve, one large result would take hours to pay off.
+    const debt = Math.max(Math.min(0, requests.diskAllowance), -reserveBytes * RESULTS_SHARE)
     requests.diskAllowance = debt + (hasRoom ? Math.max(1, reserveBytes * REVIEW_SHARE) : 0)
   }
 

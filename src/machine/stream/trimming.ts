@@ -117,7 +117,7 @@ export class Trimming {
   /** Adds what stays of `block` to `kept`. @returns whether later blocks may lose entries too */
   #sift(block: Block, { references }: Groups, policy: 'drop' | 'acked', kept: Block[]): boolean {
     const isWhole = this.#takesAll(block.count, block.last)
-    const goesOn = isWhole || !this.#bounds.endsEarly
+    const goesOn = (): boolean => isWhole || (!this.#bounds.endsEarly && this.#isExcess(block.last))
     const mayLose =
       this.#isExcess(block.first) &&
       this.#allows(block.count) &&
@@ -125,7 +125,7 @@ export class Trimming {
       !(policy === 'acked' && references.isAhead(block.first))
     if (!mayLose || (policy === 'acked' && references.holdsAll(block, () => idsOf(block)))) {
       kept.push(block)
-      return mayLose && goesOn
+      return mayLose && goesOn()
     }
     const spans: number[] = []
     const cursor = new BlockCursor()
@@ -139,7 +139,7 @@ export class Trimming {
     }
     if (spans.length === 0) kept.push(block)
     else if (spans.length < block.count * 2) kept.push(withoutEntries(block, spans))
-    return goesOn
+    return goesOn()
   }
 }
 

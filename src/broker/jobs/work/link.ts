@@ -30,6 +30,8 @@ export interface LinkHost {
   /** The minute of the last warning of each kind. */
   readonly warned: Map<string, number>
   warn(text: string): void
+  /** Asks the worker for its running jobs. A call that has stopped reading then considers to go on. */
+  ping(): void
   noteSharedName(): void
   /** Gives each job of a series an attempt of its own, so that a link's `attempts` has all its jobs. */
   dissolveSeries(): void

@@ -35,6 +35,8 @@ type Item = {
   readonly settled: () => void
   /** Above 1, the jobs that follow `attempt` in its series are done too. */
   readonly count: number
+  /** Its result has found no room: in a command with others, or `alone`. From then on it gets commands of its own. */
+  refused?: 'with others' | 'alone'
 }
 
 export function isAck({ kind }: Outcome): boolean {
@@ -77,6 +79,7 @@ function takeAcks(acks: Item[]): Item[] {
   let bytes = 0
   for (const item of acks) {
     if (jobs >= ACKS_MAX || bytes >= ACK_BYTES_SOFT_MAX) break
+    if (count > 0 && (item.refused ?? acks[0]?.refused) !== undefined) break
     count += 1
     jobs += item.count
     bytes += bytesOf(item)
@@ -106,10 +109,12 @@ export class OutcomeSender {
   /** Outcomes that have not arrived yet, and their size. */
   count = 0
   bytes = 0
+  /** The part of `bytes` that has found no room. */
+  refusedBytes = 0
   readonly #link: QueueLink
   readonly #renewals: Renewals
   #acks: Item[] = []
-  /** Acks with results that wait for room. A try costs a log entry, so one command of them is tried at a time. */
+  /** Acks with results that wait for room. A try costs a log entry, so one of them is tried at a time. */
   readonly #withoutRoom: Item[] = []
   #isAwaitingRoom = false
   readonly #nacks: Item[] = []
@@ -135,7 +140,6 @@ export class OutcomeSender {
 
   #enqueue(item: Item): void {
     if (item.attempt.progress !== null) this.#behindProgress.push(item)
-    else if (hasResult(item) && this.#withoutRoom.length > 0) this.#withoutRoom.push(item)
     else if (isAck(item.outcome)) this.#acks.push(item)
     else (item.outcome.kind === 'parked' ? this.#parks : this.#nacks).push(item)
   }
@@ -192,7 +196,8 @@ export class OutcomeSender {
       if (isBulk) this.#bulksInFlight -= 1
       if (reply.kind !== 'error') {
         link.succeeded()
-        if (items.some(hasResult)) this.#acks = this.#acks.concat(this.#withoutRoom.splice(0))
+        const hasRoomAgain = items[0]?.refused === 'alone'
+        if (hasRoomAgain) this.#acks = this.#acks.concat(this.#withoutRoom.splice(0))
       } else if (lacksRoom(reply) && items.some(hasResult)) {
         this.#putOff(items, reply)
         return
@@ -213,11 +218,19 @@ export class OutcomeSender {
     })
   }
 
-  /** The results among `items` have found no room. */
+  /** The results among `items` have found no room together. A small one may find it alone, and so drain the node. */
   #putOff(items: readonly Item[], error: ErrorReply): void {
     this.#inFlight -= 1
     this.#link.warnOf(error)
-    for (const item of items) (hasResult(item) ? this.#withoutRoom : this.#acks).push(item)
+    const fresh = items.filter(item => hasResult(item) && item.refused === undefined)
+    for (const item of fresh) this.refusedBytes += bytesOf(item)
+    for (const item of items) {
+      if (hasResult(item)) item.refused = items.length === 1 ? 'alone' : 'with others'
+      if (item.refused === 'alone') this.#withoutRoom.push(item)
+      else this.#acks.push(item)
+    }
+    // The call may have stopped reading for these bytes, and its heartbeats renew the other leases.
+    if (fresh.length > 0) this.#link.host.ping()
     if (!this.#isAwaitingRoom) this.#awaitRoom()
     this.#link.host.proceed()
   }
@@ -272,6 +285,7 @@ export class OutcomeSender {
       attempt.awaitsRoom = false
       this.count -= item.count
       this.bytes -= bytesOf(item)
+      if (item.refused !== undefined) this.refusedBytes -= bytesOf(item)
       if (attempts.get(attempt.entry) === attempt) attempts.delete(attempt.entry)
       item.settled()
     }

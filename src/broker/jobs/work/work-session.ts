@@ -144,9 +144,9 @@ export class WorkSession implements QueueHost, CellHost {
     return this.#scheduler.isDraining
   }
 
-  /** The size of the results and reasons that have not reached their queues. */
+  /** The size of the results and reasons that are on their way, without those that wait for room. */
   get outcomeBytes(): number {
-    return this.streams.reduce((sum, { sender }) => sum + sender.bytes, 0)
+    return this.streams.reduce((sum, { sender }) => sum + sender.bytes - sender.refusedBytes, 0)
   }
 
   /** The size of the requests for cells that are being served. */
@@ -157,7 +157,7 @@ export class WorkSession implements QueueHost, CellHost {
   get memoryBytes(): number {
     const count = this.streams.reduce((sum, { sender }) => sum + sender.count, this.#held.count)
     return (
-      this.outcomeBytes +
+      this.streams.reduce((sum, { sender }) => sum + sender.bytes, 0) +
       this.cellBytes +
       count * ATTEMPT_BYTES +
       this.streams.length * STREAM_BYTES
@@ -281,7 +281,7 @@ export class WorkSession implements QueueHost, CellHost {
     if (!this.#client.isFull) for (const resume of this.#undrained.splice(0)) resume()
     if (!this.#client.isFull) for (const queue of this.#queues) queue.prepare()
     this.offer()
-    if (this.#ping === null || this.#pingMs < this.#ping.ms) this.#beat()
+    if (this.#ping === null || this.#pingMs < this.#ping.ms) this.ping()
     if (this.#scheduler.isDraining) {
       const isSettled = this.streams.every(
         ({ reader, sender }) => reader.phase === 'ended' && sender.count === 0,
@@ -340,7 +340,7 @@ export class WorkSession implements QueueHost, CellHost {
 
   whenHeard(resume: () => void): Cancel {
     this.#unheard.add(resume)
-    this.#beat()
+    this.ping()
     return () => void this.#unheard.delete(resume)
   }
 
@@ -364,10 +364,10 @@ export class WorkSession implements QueueHost, CellHost {
     return Math.max(PING_MS_MIN, Math.floor(ms))
   }
 
-  #beat(): void {
+  ping(): void {
     const ms = this.#pingMs
     this.#ping?.cancel()
-    this.#ping = { ms, cancel: this.commands.after(ms, () => this.#beat()) }
+    this.#ping = { ms, cancel: this.commands.after(ms, () => this.ping()) }
     if (!this.#client.isFull) this.#out().pingMs = Math.max(SILENCE_MS_MIN, 2 * ms)
   }
 

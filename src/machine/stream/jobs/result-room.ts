@@ -7,6 +7,7 @@ import { PENDING_BYTES } from '../delivery/growth.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { cellTableOf, isBehind } from '../journal/cell-table.ts'
+import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
 import { RESULT_BYTES_MAX } from './format.ts'
 import { JobTable } from './table/job-table.ts'
@@ -26,9 +27,14 @@ export function hasRoomFor(step: DeliveryStep, group: Group, sizes: ResultSizes)
   if (!growth.isShort && bytes <= OVERDRAWN_BYTES_MAX && growth.bytes > 0) return true
   if (isBehind(state, JobTable.of(state, key)) || isBehind(state, cellTableOf(state, key)))
     return false
-  const freed = ({ id }: ResultSizes[number]): number => {
-    const bounds = stream.get(id)?.bounds ?? []
-    return PENDING_BYTES + (bounds.at(-1) ?? 0) - (bounds[0] ?? 0)
-  }
-  return bytes <= pending.reduce((sum, each) => sum + freed(each), 0)
+  return bytes <= pending.reduce((sum, { id }) => sum + PENDING_BYTES + sizeOf(stream, id), 0)
+}
+
+/** Only the lengths of its words are equal on all replicas, and not where they lie in their block. */
+function sizeOf(stream: Stream, id: StreamId): number {
+  const bounds = stream.get(id)?.bounds ?? []
+  let bytes = 0
+  for (let i = 0; i < bounds.length; i += 2)
+    bytes += (bounds[i + 1] as number) - (bounds[i] as number)
+  return bytes
 }

@@ -49,3 +49,15 @@ test('an earlier version drops the result, and the id stays taken', () => {
   const { state, error } = q.job('a')
   assert.deepEqual([state, error, q.add('a')[1]], ['done', 'memory was full', 1])
 })
+
+test('the size of a job does not depend on its place in its block', () => {
+  const q = new TableQueue()
+  for (let i = 10; i < 40; i += 1)
+    q.add(`j${i}`, { data: 'd'.repeat(100), fields: 'keep-result 1' })
+  for (let i = 0; i < 20; i += 1) q.finish()
+  const entry = q.take()
+  q.grant = NOTHING
+  const ack = bytes => q.run(`XACK q workers RESULTS ${entry} VALUE ${'r'.repeat(bytes)}`)
+  assert.match(ack(1_000), /^!OOM/)
+  assert.equal(ack(100), 1)
+})
