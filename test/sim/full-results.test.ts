@@ -11,37 +11,43 @@ const LEASE_MS = 2_000
 const COUNT = 24
 const resultOf = n => String(n).padEnd(400_000, 'r')
 
-test('results wait under their leases, and their jobs and parents get them once there is room', () => {
-  const memory = { bytesMax: 64 * MIB, otherBytes: 0, countsEntries: false }
-  const site = new HandlerSite('full results', { memories: [memory, memory, memory] })
-  const numbers = Array.from({ length: COUNT }, (_, n) => n)
-  site.work('parents', function* () {
-    const results = yield children('all', 'q', [{ data: COUNT }, { data: COUNT + 1 }])
-    return results.map((result, i) => result === resultOf(COUNT + i))
+for (const killsLeader of [false, true])
+  test(`results wait under their leases until there is room${killsLeader ? ', and outlast a leader' : ''}`, () => {
+    const memory = { bytesMax: 64 * MIB, otherBytes: 0, countsEntries: false }
+    const site = new HandlerSite('full results', { memories: [memory, memory, memory] })
+    const numbers = Array.from({ length: COUNT }, (_, n) => n)
+    site.work('parents', function* () {
+      const results = yield children('all', 'q', [{ data: COUNT }, { data: COUNT + 1 }])
+      return results.map((result, i) => result === resultOf(COUNT + i))
+    })
+    const worker = site.worker({ concurrency: COUNT + 2, settings: { leaseMs: LEASE_MS } })
+    const started = []
+    worker.onJob = job => started.push(job)
+    for (const n of numbers) site.start(`j${n}`, n)
+    site.start('parent', null, {}, 'parents')
+    site.pass(1_000)
+    assert.equal(started.length, COUNT + 2)
+
+    // The reserve counts from the memory in use when a node has become full.
+    for (const bytes of [70 * MIB, 100 * MIB]) {
+      memory.otherBytes = bytes
+      site.pass(LEASE_MS)
+    }
+    for (const job of started) {
+      worker.finish(job, done(JSON.stringify(resultOf(String(job.data)))))
+      site.pass(20)
+    }
+    site.pass(3 * LEASE_MS)
+    const states = new Set(numbers.map(n => site.job(`j${n}`).state))
+    assert.deepEqual(states, new Set(['done', 'running']))
+
+    if (killsLeader) {
+      site.cluster.crash(site.leader('q'), 'kill')
+      site.pass(3 * LEASE_MS)
+    }
+    memory.otherBytes = 0
+    for (const n of numbers)
+      assert.ok(site.resultOf(`j${n}`) === resultOf(n), `the result of j${n}`)
+    assert.deepEqual(site.resultOf('parent', { queue: 'parents' }), [true, true])
+    assert.equal(started.length, COUNT + 2, 'no job has run again')
   })
-  const worker = site.worker({ concurrency: COUNT + 2, settings: { leaseMs: LEASE_MS } })
-  const started = []
-  worker.onJob = job => started.push(job)
-  for (const n of numbers) site.start(`j${n}`, n)
-  site.start('parent', null, {}, 'parents')
-  site.pass(1_000)
-  assert.equal(started.length, COUNT + 2)
-
-  // The reserve counts from the memory in use when a node has become full.
-  for (const bytes of [70 * MIB, 100 * MIB]) {
-    memory.otherBytes = bytes
-    site.pass(LEASE_MS)
-  }
-  for (const job of started) {
-    worker.finish(job, done(JSON.stringify(resultOf(String(job.data)))))
-    site.pass(20)
-  }
-  site.pass(3 * LEASE_MS)
-  const states = new Set(numbers.map(n => site.job(`j${n}`).state))
-  assert.deepEqual(states, new Set(['done', 'running']))
-
-  memory.otherBytes = 0
-  for (const n of numbers) assert.ok(site.resultOf(`j${n}`) === resultOf(n), `the result of j${n}`)
-  assert.deepEqual(site.resultOf('parent', { queue: 'parents' }), [true, true])
-  assert.equal(started.length, COUNT + 2, 'no job has run again')
-})

@@ -39,7 +39,7 @@ const EQUAL_BYTES = 1024 * MiB
 const STALL_MS: Ms = 5_000
 /** Results and steps may take this part of the fixed reserve of a full disk. The rest is for deletions. */
 const RESULTS_SHARE = 1 / 4
-/** They take at most this part of it between two reviews, since the news of a disk's free space comes late. */
+/** Results and steps take at most this part of the reserve between two reviews, since news of free space comes late. */
 const REVIEW_SHARE = 1 / 128
 /** Stands for a disk whose free space is unknown. */
 const BYTES_MAX = 2 ** 48

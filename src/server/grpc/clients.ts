@@ -236,7 +236,7 @@ export class Clients {
   }
 }
 
-/** Of equal calls it is the newest, so that a flood does not end those that were there before. */
+/** Returns the call that holds the most. The newest wins a tie, so that a flood does not end earlier calls. */
 function largestOf(calls: ReadonlySet<CountedCall>): CountedCall | null {
   let largest: CountedCall | null = null
   let most = 0

@@ -4,6 +4,7 @@
 // its results are smaller than its jobs, because a backlog could otherwise never be drained.
 
 import { PENDING_BYTES } from '../delivery/growth.ts'
+import { bytesOfWords } from '../delivery/notes.ts'
 import type { DeliveryStep } from '../delivery/step.ts'
 import type { Group } from '../groups/group.ts'
 import { cellTableOf, isBehind } from '../journal/cell-table.ts'
@@ -30,11 +31,7 @@ export function hasRoomFor(step: DeliveryStep, group: Group, sizes: ResultSizes)
   return bytes <= pending.reduce((sum, { id }) => sum + PENDING_BYTES + sizeOf(stream, id), 0)
 }
 
-/** Only the lengths of its words are equal on all replicas, and not where they lie in their block. */
 function sizeOf(stream: Stream, id: StreamId): number {
-  const bounds = stream.get(id)?.bounds ?? []
-  let bytes = 0
-  for (let i = 0; i < bounds.length; i += 2)
-    bytes += (bounds[i + 1] as number) - (bounds[i] as number)
-  return bytes
+  const entry = stream.get(id)
+  return entry === null ? 0 : bytesOfWords(entry)
 }

@@ -396,7 +396,7 @@ function noteDone(
   records: Records,
   startedAt?: Ms,
 ): TableRecord | null {
-  // XACK has made sure of that (result-room.ts).
+  // XACK has checked that its results have room (result-room.ts).
   const hasRoom = sent !== null && step.at.level >= KEPT_RESULTS_LEVEL
   const change = (record: JobRecord, id: string): void => {
     const discards = findValue(entry, JOB_FIELDS.keepResult) < 0
