@@ -29,12 +29,14 @@ class Backlogs extends ExtentScenario {
     return reply
   }
 
-  flood(tenant: string, count: number, from = 0, order = 'none'): void {
+  flood(tenant: string, count: number, from = 0, order = 'none', options = ''): void {
     const field = order === 'none' ? 'note' : 'order'
     const jobs = Array.from({ length: count }, (_, i) => {
       return `4 @tenant ${tenant} data ${from + i} id ${from + i} ${field} ${order}`
     })
-    this.do(...`XADDMANY ${Q} ${count} JOB 60000 TENANTS * ${jobs.join(' ')}`.split(' '))
+    this.do(
+      ...`XADDMANY ${Q} ${count} JOB 60000 TENANTS ${options} * ${jobs.join(' ')}`.split(/ +/),
+    )
   }
 
   /** Does up to `most` jobs, until none comes for two seconds. */
@@ -94,6 +96,25 @@ test('refills and reads by turns have forecasts for all that is on disk', t => {
   assert.ok(story.backlogOf('a').storedBytes > 0)
   const before = story.unforeseen
   assert.equal(story.work().length, 900)
+  assert.deepEqual(story.unforeseen, before)
+  story.expectAlive()
+})
+
+test('a delayed job passes a flood of due jobs on disk, also under a new leader', t => {
+  t.after(useSmallWindows({ jobs: 100, crowd: 10_000 }))
+  const story = new Backlogs('late')
+  const at = `AT ${story.machineAt(LEADER).keyspace.shared.now + 10_000}`
+  for (let i = 0; i < 3; i += 1) story.flood('a', 1_000, i * 1_000, 'none', at)
+  story.flood('b', 1, 0, 'none', at)
+  story.pass(2_000)
+  story.cluster.crash(LEADER, 'kill')
+  story.until('there is a leader', () => story.running.includes(story.leaderOf(story.shard)))
+  const { keyspace } = story.machineAt(story.leaderOf(story.shard))
+  assert.ok(keyspace.inspect(`${Q}:later`).storedBytes > 0)
+  const before = story.unforeseen
+  story.pass(10_000)
+  assert.match(formatPlain(story.do('XRANGE', Q, '-', '+', 'COUNT', '3')), /@tenant\W+b\W/)
+  assert.deepEqual(dataOf(story.work(), 'a'), upTo(3_000))
   assert.deepEqual(story.unforeseen, before)
   story.expectAlive()
 })

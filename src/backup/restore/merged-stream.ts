@@ -117,7 +117,7 @@ export class MergedStream {
     const id = laterId(oldId, nextId(after) as StreamId)
     stream.append(id, asArgv(fields), 0, BLOCK_ENTRIES)
     const end = source.delivery?.ends.of(oldId) ?? null
-    if (end !== null) deliveryOf(stream).ends.set(id, end.at, end.kind)
+    if (end !== null) deliveryOf(stream).ends.set(id, end.at, end.kind, end.mark)
     const owner = source.delivery?.redrives.groupOf(oldId) ?? null
     if (owner !== null && deliveryOf(stream).redrives.size < limits.redrivesMax)
       deliveryOf(stream).redrives.add({ after, last: id, group: owner })

@@ -118,7 +118,7 @@ export class Join {
     }))
     ends.removeAfter(this.#plan.edge)
     for (const { id, end, name } of moved) {
-      if (end !== null) ends.set(id, end.at, end.kind)
+      if (end !== null) ends.set(id, end.at, end.kind, end.mark)
       if (name !== null) ends.name({ name, id })
     }
     const outdated = ends.takeIn(delivery.ends)

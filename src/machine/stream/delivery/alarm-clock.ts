@@ -9,7 +9,7 @@ import { type Level, RECLAIM_LEVEL, TENANTS_LEVEL } from '../../../base/level.ts
 import { limits } from '../../../base/limits.ts'
 import type { Ms, Term } from '../../../base/types.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
-import { dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
+import { arriveCommand, dueCommand, forgetCommand, planCommand } from '../commands/due.ts'
 import { rewriteCommand } from '../extents/closing.ts'
 import { StoredRun } from '../extents/stored-run.ts'
 import type { Group } from '../groups/group.ts'
@@ -130,15 +130,18 @@ export class AlarmClock {
     const wanted = added + (pass.isPunctual ? limits.deliveryTasksMax : BACKLOG_TASKS)
     const tasks = Math.floor(Math.min(wanted, limits.deliveryTasksMax) / pass.due.length) || 1
     this.#stored.beginStep(now)
-    const commands = [...pass.due.flatMap(due => this.#commandsFor(due, tasks)), ...pass.commands]
+    const commands = [
+      ...pass.due.flatMap(due => this.#commandsFor(due, tasks, now)),
+      ...pass.commands,
+    ]
     for (const command of commands) this.#machine.prefetchOwn(command, now)
     return commands
   }
 
-  #commandsFor(due: DueStream, tasks: number): Argv[] {
+  #commandsFor(due: DueStream, tasks: number, now: Ms): Argv[] {
     const commands = this.#stored.covers(due)
       ? this.#stored.commandsFor(due, tasks)
-      : [dueCommand(due.key, tasks, this.#machine.isFull())]
+      : [commandInMemory(due, tasks, this.#machine.isFull(), now)]
     return commands.map(command => commandIn(due.keyspace, command))
   }
 
@@ -244,6 +247,18 @@ export class AlarmClock {
     const after = Math.max(now, numberOf(notes, '@at', TIME_MAX) ?? 0)
     return this.#machine.calendar?.next(notes.get('@rule') ?? '', after) ?? null
   }
+}
+
+function commandInMemory(
+  { key, stream }: DueStream,
+  tasks: number,
+  isFull: boolean,
+  now: Ms,
+): Argv {
+  const arrivals = stream.delivery?.ends
+    .inTurn(now, tasks)
+    ?.map(id => ({ id, how: 'move' as const }))
+  return arrivals ? arriveCommand(key, tasks, isFull, arrivals) : dueCommand(key, tasks, isFull)
 }
 
 /** The database with the earliest alarm. */

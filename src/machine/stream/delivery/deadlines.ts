@@ -15,12 +15,19 @@ import {
   TIMED_WORDS,
 } from '../rows.ts'
 import { compareIds, formatId, MIN_ID, type StreamId } from '../stream-id.ts'
+import { ArrivalTurns, MARK, NAMELESS_MARK, NO_MARK } from './arrival-turns.ts'
 
 /** By their numbers in snapshots. `overdue`: it has expired, but its dead-letter stream has refused it so far. */
 const KINDS = ['expires', 'overdue', 'arrives'] as const
 export type EndKind = (typeof KINDS)[number]
 
-export type End = { readonly id: StreamId; readonly at: Ms; readonly kind: EndKind }
+/** `mark` tells the tenant of a delayed entry (arrival-turns.ts). */
+export type End = {
+  readonly id: StreamId
+  readonly at: Ms
+  readonly kind: EndKind
+  readonly mark?: number
+}
 /** A recurring entry, by the name that XADD EVERY gave it. */
 export type Recurring = { readonly name: string; readonly id: StreamId }
 
@@ -28,15 +35,22 @@ export type Recurring = { readonly name: string; readonly id: StreamId }
 export const UNPLANNED: Ms = 2 ** 52
 
 const TIME = ID_WORDS
+/** This word has the kind in its lowest bits, and the mark above them. */
 const KIND = ID_WORDS + 2
+const KIND_BITS = 2
+const KIND_MASK = 3
 export const END_WORDS = ID_WORDS + 3
 const TWO_32 = 0x1_0000_0000
 const RECURRING_BYTES = 256
 
 export class Ends {
-  /** ID, time, kind. */
+  /** ID, time, kind and mark. */
   #byId = new Rows(END_WORDS)
-  #byTime = new Rows(TIMED_WORDS, true)
+  /** Time, ID, mark. */
+  #byTime = new Rows(TIMED_WORDS + 1, true)
+  /** The ends whose marks are those of named tenants. */
+  #ofTenants = 0
+  #turns: ArrivalTurns | null = null
   readonly #byName = new Map<string, Recurring>()
   /** The recurring entries by their ID as text. */
   readonly #recurring = new Map<string, Recurring>()
@@ -52,7 +66,9 @@ export class Ends {
   of(id: StreamId): End | null {
     const rows = this.#byId
     if (!rows.seek(id)) return null
-    return { id, at: Number(rows.wide(TIME)), kind: KINDS[rows.word(KIND)] as EndKind }
+    const word = rows.word(KIND)
+    const kind = KINDS[word & KIND_MASK] as EndKind
+    return { id, at: Number(rows.wide(TIME)), kind, mark: word >>> KIND_BITS }
   }
 
   /** The earliest end, or null. */
@@ -111,6 +127,13 @@ export class Ends {
     return ids
   }
 
+  /** The `count` entries that a leader ends next, if more are due and tenants have to take turns. Otherwise null. */
+  inTurn(time: Ms, count: number): StreamId[] | null {
+    const earliest = this.#ofTenants === 0 ? [] : this.until(time, count + 1)
+    this.#turns = earliest.length > count ? (this.#turns ?? new ArrivalTurns()) : null
+    return this.#turns?.choose(this.#byTime, time, earliest.slice(0, count)) ?? null
+  }
+
   /** At most `count` entries with the time UNPLANNED. */
   unplanned(count: number): StreamId[] {
     const rows = this.#byTime
@@ -120,24 +143,33 @@ export class Ends {
     return ids
   }
 
-  /** Sets or replaces the end of an entry. */
-  set(id: StreamId, at: Ms, kind: EndKind): void {
+  /** Sets or replaces the end of an entry. @param newMark absent: it keeps its mark */
+  set(id: StreamId, at: Ms, kind: EndKind, newMark?: number): void {
     const rows = this.#byId
-    if (!rows.place(id)) this.#leaveTimeHere(id)
+    const oldMark = rows.place(id) ? NO_MARK : this.#leaveTimeHere(id)
+    const mark = newMark ?? oldMark
     rows.setWide(TIME, at)
-    rows.setWord(KIND, KINDS.indexOf(kind))
+    rows.setWord(KIND, (mark << KIND_BITS) | KINDS.indexOf(kind))
     this.#byTime.placeTimed(highWord(at), lowWord(at), id)
+    this.#byTime.setWord(MARK, mark)
+    if (mark > NAMELESS_MARK) this.#ofTenants += 1
+    this.#turns?.noteSet(at, mark)
   }
 
-  #leaveTimeHere(id: StreamId): void {
+  /** @returns the mark of the end */
+  #leaveTimeHere(id: StreamId): number {
     const rows = this.#byId
     if (this.#byTime.seekTimed(rows.word(TIME), rows.word(TIME + 1), id)) this.#byTime.remove()
+    const mark = rows.word(KIND) >>> KIND_BITS
+    if (mark > NAMELESS_MARK) this.#ofTenants -= 1
+    return mark
   }
 
   remove(id: StreamId): void {
     if (!this.#byId.seek(id)) return
     this.#leaveTimeHere(id)
     this.#byId.remove()
+    if (this.#ofTenants === 0) this.#turns = null
     const recurring = this.#recurring.size === 0 ? undefined : this.#recurring.get(formatId(id))
     if (recurring === undefined) return
     this.#recurring.delete(formatId(id))
@@ -168,8 +200,9 @@ export class Ends {
   takeIn(newer: Ends): StreamId[] {
     const rows = newer.#byId
     for (rows.first(); rows.valid; rows.next()) {
-      this.remove(rows.id())
-      this.set(rows.id(), Number(rows.wide(TIME)), KINDS[rows.word(KIND)] as EndKind)
+      const { id, at, kind, mark } = newer.of(rows.id()) as End
+      this.remove(id)
+      this.set(id, at, kind, mark)
     }
     const outdated = [...newer.#byName.keys()].flatMap(name => this.named(name) ?? [])
     for (const id of outdated) this.remove(id)
@@ -196,11 +229,15 @@ export class Ends {
   }
 
   /** Adds a row of `cut`. @returns what is wrong with it, or null */
-  adopt(id: StreamId, [high = 0, low = 0, number = 0]: readonly number[]): string | null {
+  adopt(
+    id: StreamId,
+    [high = 0, low = 0, word = 0]: readonly number[],
+    takesMarks: boolean,
+  ): string | null {
     const at = high * TWO_32 + low
-    const kind = KINDS[number]
+    const kind = KINDS[takesMarks ? word & KIND_MASK : word]
     if (kind === undefined || at > UNPLANNED) return 'an end has a kind and a time'
-    this.set(id, at, kind)
+    this.set(id, at, kind, word >>> KIND_BITS)
     return null
   }
 
@@ -212,6 +249,7 @@ export class Ends {
     const ends = new Ends()
     ends.#byId = this.#byId.copy()
     ends.#byTime = this.#byTime.copy()
+    ends.#ofTenants = this.#ofTenants
     for (const recurring of this.#byName.values()) ends.name(recurring)
     return ends
   }

@@ -85,7 +85,8 @@ export class StoredArrivals {
     const isPaced = this.#debt > STEP_BYTES
     const room = isFull ? this.#roomWhenFull(due) : isPaced ? 0 : STEP_BYTES
     const step = new Step(due, Math.min(room, this.#left))
-    const ids = stream.delivery?.ends.until(this.#now, tasks) ?? []
+    const ends = stream.delivery?.ends
+    const ids = ends?.inTurn(this.#now, tasks) ?? ends?.until(this.#now, tasks) ?? []
     for (const id of ids) if (!step.take(id)) break
     this.#left -= step.readBytes
     if (!isFull) this.#debt += step.movedBytes

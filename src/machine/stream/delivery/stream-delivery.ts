@@ -152,17 +152,20 @@ function readHead(reader: Reader): StreamDelivery | string {
  * Reads one part.
  *
  * @param before the result for the part before; null: this is the first one
+ * @param takesMarks false: an end with the mark of a tenant is wrong, as it is for the builds of earlier levels
  * @returns what was read so far, or what is wrong
  */
 export function readDelivery(
   reader: Reader,
   before: StreamDelivery | null,
+  takesMarks = true,
 ): StreamDelivery | string {
   const tag = reader.u8()
   if (before === null)
     return tag === HEAD ? readHead(reader) : 'the settings of a stream come first'
   const { ends, redrives } = before
-  if (tag === ENDS) return readRows(reader, END_WORDS, (id, row) => ends.adopt(id, row)) ?? before
+  if (tag === ENDS)
+    return readRows(reader, END_WORDS, (id, row) => ends.adopt(id, row, takesMarks)) ?? before
   if (tag === REDRIVES) return readList(reader, () => readRedrive(reader, redrives)) ?? before
   if (tag !== RECURRING) return `part ${tag} of a stream's settings is unknown here`
   const readName = (): string | null =>

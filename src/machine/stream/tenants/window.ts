@@ -22,6 +22,8 @@ export const windowLimits = {
   /** From so many waiting jobs on the stream is crowded, and both bounds are `crowdedJobs`. */
   crowd: 100_000,
   crowdedJobs: 16,
+  /** From so many on a window has one job, so that the rows of a group suffice for a job of every tenant. */
+  packed: 900_000,
 }
 /** Among more groups than this, only the managed ones are asked. */
 const GROUPS_MAX = 64
@@ -105,16 +107,18 @@ function roomFor(
   journals: Journals | null = null,
 ): number {
   const parked = journals?.parkedCount ?? 0
-  const { jobs, stalledJobs, crowd, crowdedJobs } = windowLimits
-  const known = (group?.passedCount ?? 0) + Math.max(0, (group?.releasedCount ?? 0) - parked)
-  const isCrowded = known + Math.min(tenants.unreadCount, unreadMax) >= crowd
-  const size = isCrowded ? crowdedJobs : jobs
+  const { jobs, stalledJobs, crowd, crowdedJobs, packed } = windowLimits
+  const unstarted = (group?.passedCount ?? 0) + Math.min(tenants.unreadCount, unreadMax)
+  const isCrowded = unstarted + Math.max(0, (group?.releasedCount ?? 0) - parked) >= crowd
+  // Only the levels below OWN_KEYS_LEVEL count with `stalledUnlessParked`, and their windows never shrink to one job.
+  const isPacked = unstarted >= packed && count !== stalledUnlessParked
+  const size = isPacked ? 1 : isCrowded ? crowdedJobs : jobs
   const tenant = group?.turns?.named(name)
   const lined = tenant?.line.size ?? 0
   const stalled = tenant === undefined ? 0 : count(tenant, journals)
   const excess = Math.max(0, stalled - (isCrowded ? crowdedJobs : stalledJobs))
   const waiting = Math.min(tenants.unread.get(name) ?? 0, unreadMax) + lined + excess
-  if (purpose === 'drain') return waiting === 0 ? crowdedJobs : 0
+  if (purpose === 'drain') return waiting === 0 ? Math.min(size, crowdedJobs) : 0
   return purpose === 'refill' && waiting > size / 2 ? 0 : Math.max(0, size - waiting)
 }
 
