@@ -24,6 +24,7 @@ import { durablePhase } from './phase-durable.ts'
 import { floodPhase } from './phase-flood.ts'
 import { floorPhase } from './phase-floor.ts'
 import { flowsPhase } from './phase-flows.ts'
+import { growthPhase } from './phase-growth.ts'
 import { historyPhase, neighboursPhase } from './phase-history.ts'
 import { idlePhase } from './phase-idle.ts'
 import { IDS_PARTS, idsPhase } from './phase-ids.ts'
@@ -126,6 +127,7 @@ const PHASES: Readonly<Record<string, (context: Context) => Promise<void>>> = {
   ids: idsPhase,
   tenants: tenantsPhase,
   waiting: waitingPhase,
+  growth: growthPhase,
   flood: floodPhase,
   backlogs: backlogsPhase,
   neighbours: neighboursPhase,

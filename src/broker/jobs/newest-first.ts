@@ -127,9 +127,15 @@ class Merge {
     this.#times[source.index] = source.cursor === '' ? -1 : timeOf(source)
   }
 
+  /** One reply is bounded already, and the next page would have to read its rest again. */
+  get #isAmidOnlySource(): boolean {
+    const open = this.#sources.filter(({ cursor }) => cursor !== '')
+    return open.length === 1 && open.some(({ ahead }) => ahead.length > 0)
+  }
+
   #fill(): void {
     const { size } = this.#request
-    while (this.#jobs.length < size && this.#bytes < PAGE_BYTES_MIN) {
+    while (this.#jobs.length < size && (this.#bytes < PAGE_BYTES_MIN || this.#isAmidOnlySource)) {
       const latest = this.#times.reduce((a, b) => Math.max(a, b))
       if (latest < 0) break
       const source = this.#sources[this.#times.indexOf(latest)] as Source

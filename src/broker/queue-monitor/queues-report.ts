@@ -1,7 +1,7 @@
 // SLOTCAST QUEUES: a page of streams and lists, or of the queues of jobs among them.
 //
 // Each leader walks its keys and keeps the first ones after the cursor. The cursor is the place of the last key in the
-// order, so no node remembers anything between pages.
+// order, so any node can go on from it. kept-walks.ts spares a long listing most of its walks.
 
 import { isError } from '../../machine/command.ts'
 import { type Glob, readGlob } from '../../machine/glob.ts'
@@ -14,6 +14,14 @@ import { backlogsCost, backlogsOf } from './backlog-figures.ts'
 import { eachQueue, isQueue, type QueueRecord } from './census.ts'
 import { GROUP_SHARES, groupSharesOf } from './group-shares.ts'
 import { IDS_UNITS, jobFiguresOf, jobQueueOf, NO_JOBS, withIds } from './job-figures.ts'
+import {
+  byPlace,
+  type Candidate,
+  KeptWalk,
+  type Place,
+  type Walk,
+  walkLimits,
+} from './kept-walks.ts'
 import { type KeyVisibility, matchCost } from './key-visibility.ts'
 import { eachMember } from './members.ts'
 import { completeJobQueues } from './older-job-queues.ts'
@@ -36,7 +44,7 @@ import type { ShardTracker } from './shard-tracker.ts'
 import { SHARE_UNITS, Shares } from './shares.ts'
 import type { Sliced } from './slices.ts'
 import { NEVER } from './survey.ts'
-import { byName, Top } from './top.ts'
+import { Top } from './top.ts'
 import { timeOfId } from './tracked-group.ts'
 import { holderOfName } from './unlisted-partitions.ts'
 import { wholeGroups } from './whole-group.ts'
@@ -59,16 +67,8 @@ type Sort = (typeof SORTS)[number]
 type JobSort = (typeof JOB_SORTS)[number]
 type StreamSort = Exclude<Sort, JobSort>
 
-/** A place in the order: larger values first, then by key. */
-type Place = { readonly key: string; readonly value: number }
-type Candidate = Place & {
-  readonly record: QueueRecord
-  readonly tracker: ShardTracker
-  /** The figures that have placed it, if any. */
-  readonly jobs?: JobFigures
-}
-
 type Query = {
+  readonly pattern: string
   readonly glob: Glob | null
   readonly globWeight: number
   readonly type: (typeof TYPES)[number] | null
@@ -93,10 +93,6 @@ function jobValueOf(jobs: JobFigures, sort: JobSort): number {
 function sortValueOf(queue: Queue, sort: Sort): number {
   if (isJobSort(sort)) return jobValueOf(queue.jobs ?? NO_JOBS, sort)
   return sort === 'name' ? 0 : (queue[sort === 'rate' ? 'writeRate' : sort] ?? 0)
-}
-
-function byPlace(a: Place, b: Place): number {
-  return b.value - a.value || byName(a.key, b.key)
 }
 
 function cursorOf(sort: Sort, { value, key }: Place): string {
@@ -250,30 +246,47 @@ function candidateOf(
   return { key, value: isOwn ? VALUES[sort](record, tracker, now) : 0, record, tracker }
 }
 
-function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
-  const { glob, type, sort, after, job, keys } = query
-  const { visibility, slicer, now } = partContext
-  // One more tells whether there is another page.
-  const top = new Top<Candidate>(query.count + 1, byPlace)
+/** The queue that a record stands for in this list; null: none. */
+function listedKeyOf(
+  { type }: Query,
+  record: QueueRecord,
+  tracker: ShardTracker,
+  now: number,
+): string | null {
   const isOfJobs = type === 'jobs'
+  const listed = listedCount(record)
+  const shownType = listed > 0 ? 'stream' : record.value.type
+  if (type !== null && shownType !== (isOfJobs ? 'stream' : type)) return null
+  if (record.expiry !== 0 && record.expiry <= now) return null
+  return isOfJobs && listed === 0 ? jobQueueOf(record, tracker) : record.key
+}
+
+/**
+ * Finds the first `count` keys after the cursor, and adds the lists of partitions to `shares`.
+ *
+ * @param keysIn the keys to look at in one database; undefined: all
+ */
+function* walkOf(
+  query: Query,
+  count: number,
+  keysIn: (tracker: ShardTracker) => readonly string[] | undefined,
+  shares: Shares<QueueShare>,
+  partContext: PartContext,
+): Sliced<Walk> {
+  const { glob, sort, after, job, keys } = query
+  const { visibility, slicer, now } = partContext
+  const top = new Top<Candidate>(count, byPlace)
   const isMeasured = sort === 'bytes' || sort === 'lag' || isJobSort(sort)
   const named = new Set(keys)
-  const looked =
-    keys && isOfJobs ? [...new Set(keys.flatMap(key => [key, laterKeyOf(key) ?? key]))] : keys
   const jobCost = job === null ? 0 : matchCost(job, ROW_UNITS)
-  const shares = new Shares(QUEUE_KIND, partContext)
   let total = 0
   for (const tracker of partContext.trackers) {
     const visit = (record: QueueRecord): number => {
-      const { expiry } = record
-      const listed = listedCount(record)
-      const shownType = listed > 0 ? 'stream' : record.value.type
-      if (type !== null && shownType !== (isOfJobs ? 'stream' : type)) return 1
-      if (expiry !== 0 && expiry <= now) return 1
-      const key = isOfJobs && listed === 0 ? jobQueueOf(record, tracker) : record.key
+      const key = listedKeyOf(query, record, tracker, now)
       if (key === null || (keys !== undefined && !named.has(key))) return ROW_UNITS
       const cost = visibility.cost(key) + matchCost(key, query.globWeight) + jobCost
       if (glob?.matches(key) === false || !visibility.sees(key)) return cost
+      const listed = listedCount(record)
       if (listed > 0) {
         shares.add(shareOfList(plainRowOf(record, tracker, partContext), listed, job === null))
         return cost + SHARE_UNITS
@@ -285,18 +298,57 @@ function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
       if (after === null || byPlace(candidate, after) > 0) top.offer(candidate)
       return cost + (isMeasured ? measureCost(record, tracker) : ROW_UNITS)
     }
+    const looked = keysIn(tracker)
     yield* looked === undefined
       ? eachQueue(tracker.keyspace, slicer, visit)
       : eachNamed(tracker, looked, partContext, visit)
   }
+  return { candidates: top.first(), total }
+}
+
+/** The walk for a page, which an earlier page of its listing may have made. */
+function* walkFor(
+  query: Query,
+  shares: Shares<QueueShare>,
+  partContext: PartContext,
+): Sliced<Walk> {
+  const { pattern, type, sort, after, job, keys } = query
+  const { context, visibility, database, trackers } = partContext
+  // One more tells whether there is another page.
+  const count = query.count + 1
+  if (keys !== undefined) {
+    const looked = new Set(
+      keys.flatMap(key => (type === 'jobs' ? [key, laterKeyOf(key) ?? key] : key)),
+    )
+    return yield* walkOf(query, count, () => [...looked], shares, partContext)
+  }
+  const shards = trackers.map(({ id }) => id)
+  const id = JSON.stringify([pattern, type, sort, job, visibility.id, database, shards])
+  const listing = context.queues.keptWalks.beginPage(id, after)
+  const kept = listing?.walk?.page(listing.after, count, trackers)
+  if (kept) {
+    yield* walkOf(query, count, ({ census }) => [...census.names], shares, partContext)
+    return kept
+  }
+  const most = listing === null ? count : Math.max(count, walkLimits.keysMax)
+  const walk = yield* walkOf(query, most, () => undefined, shares, partContext)
+  if (listing !== null && walk.candidates.length >= walkLimits.keysMin)
+    listing.walk = new KeptWalk(walk, trackers)
+  return { ...walk, candidates: walk.candidates.slice(0, count) }
+}
+
+function* partOf(query: Query, partContext: PartContext): Sliced<QueuePage> {
+  const isOfJobs = query.type === 'jobs'
+  const shares = new Shares(QUEUE_KIND, partContext)
+  const { candidates, total } = yield* walkFor(query, shares, partContext)
   const queues: Queue[] = []
   const part = { queues, total, missing: [], ...(yield* sharesOf(query, shares, partContext)) }
   const room = new NameRoom()
-  for (const candidate of top.first()) {
+  for (const candidate of candidates) {
     if (!room.take(candidate.key)) return { ...part, next: CUT }
-    queues.push((isOfJobs ? jobRowOf : rowOf)(candidate, sort, partContext))
+    queues.push((isOfJobs ? jobRowOf : rowOf)(candidate, query.sort, partContext))
     const cost = ROW_UNITS * measureCost(candidate.record, candidate.tracker)
-    if (slicer.spend(cost + (isOfJobs ? IDS_UNITS : 0))) yield
+    if (partContext.slicer.spend(cost + (isOfJobs ? IDS_UNITS : 0))) yield
   }
   return { ...part, next: null }
 }
@@ -359,7 +411,7 @@ export const QUEUES_REPORT: Report<QueuePage> = {
     if (isJobSort(sort) && type !== 'jobs') options.refuse(`SORT ${sort} needs TYPE jobs`)
     const keys = options.keys === null ? undefined : [...new Set(options.keys)]
     const query: Query = {
-      ...{ type, sort, keys },
+      ...{ pattern, type, sort, keys },
       glob: isError(glob) ? null : glob,
       globWeight: glob === null ? 0 : 1 + pattern.length / PATTERN_BYTES,
       count: options.number('COUNT', keys?.length || COUNT_DEFAULT, 1, COUNT_MAX),

@@ -7,6 +7,7 @@ import type { Ms } from '../../base/types.ts'
 import type { Keyspace } from '../../machine/keys/keyspace.ts'
 import type { Shard } from '../ports.ts'
 import { HistoryCopies } from './history-copies.ts'
+import { KeptWalks } from './kept-walks.ts'
 import { type MeterPorts, NodeMeter } from './node-meter.ts'
 import { Recorder } from './recorder.ts'
 import { ReportLimiter } from './report-limiter.ts'
@@ -37,6 +38,7 @@ export class Queues {
   readonly slices: Slices
   /** For reports that walk all keys. The others do not wait behind them. */
   readonly walks: Slices
+  readonly keptWalks: KeptWalks
   readonly slicer = new ReportSlicer()
   readonly limiter = new ReportLimiter()
   readonly meter: NodeMeter
@@ -54,6 +56,7 @@ export class Queues {
     this.#context = context
     this.slices = new Slices(clock)
     this.walks = new Slices(clock)
+    this.keptWalks = new KeptWalks(clock)
     this.meter = new NodeMeter(context)
     this.#trackerPorts = { clock, settings: context.settings, slicer: this.slicer }
     this.recorder = new Recorder(this.#trackerPorts, this.meter, () => directory.map())
@@ -74,6 +77,7 @@ export class Queues {
       )
         continue
       tracker.close()
+      this.keptWalks.clear()
       this.#trackers.delete(keyspace)
     }
     for (const shard of ledShards())
@@ -129,5 +133,6 @@ export class Queues {
 
   stop(): void {
     this.#timer?.cancel()
+    this.keptWalks.clear()
   }
 }

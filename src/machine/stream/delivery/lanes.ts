@@ -162,19 +162,27 @@ export class Lanes {
   }
 
   /**
-   * The first held entry of each tenant, by its number, among the first `scanMax` rows.
+   * The first held entry of each of `tenants`, by its number, among the first `scanMax` rows.
    *
    * @param skips tells by the first entry of a lane whether that lane is left out. It must not use the lanes
    */
-  firstHeld(scanMax: number, skips?: (head: StreamId) => boolean): Map<number, StreamId> {
+  firstHeld(
+    tenants: ReadonlySet<number>,
+    scanMax: number,
+    skips?: (head: StreamId) => boolean,
+  ): Map<number, StreamId> {
     const rows = this.#byId
     const found = new Map<number, StreamId>()
     rows.first()
-    for (let left = scanMax; left > 0 && rows.valid; left -= 1, rows.next())
-      if (this.#stateHere() === 'held' && !found.has(this.#numberHere())) {
-        if (skips?.(this.headOf(this.#laneHere() as Lane) as StreamId)) continue
-        found.set(this.#numberHere(), rows.id())
-      }
+    for (
+      let left = scanMax;
+      left > 0 && rows.valid && found.size < tenants.size;
+      left -= 1, rows.next()
+    ) {
+      const tenant = this.#numberHere()
+      if (this.#stateHere() !== 'held' || !tenants.has(tenant) || found.has(tenant)) continue
+      if (!skips?.(this.headOf(this.#laneHere() as Lane) as StreamId)) found.set(tenant, rows.id())
+    }
     return found
   }
 

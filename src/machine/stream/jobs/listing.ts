@@ -169,7 +169,7 @@ export class JobPage {
   #readBacklogs(passed: BacklogPlace | null): BacklogPlace | null {
     const queue = this.#queue
     const skipsTo = queue.group?.turns?.skipsTo ?? MIN_ID
-    for (const tenant of this.#tenantsFrom(passed?.tenant ?? '').sort()) {
+    for (const tenant of this.#tenantsFrom(passed?.tenant ?? '')) {
       const after = tenant === passed?.tenant ? laterId(passed.entryId, skipsTo) : skipsTo
       const count = this.#filter.prefix === '' ? this.#budget.jobsLeft : VISITS_MAX
       for (const location of entriesOf(queue, backlogLocationOf(tenant), after, count)) {
@@ -181,12 +181,13 @@ export class JobPage {
     return null
   }
 
-  /** The tenants from `first` on whose backlogs may have a job that fits. No job there has failed. */
-  #tenantsFrom(first: string): string[] {
+  /** The tenants from `first` on whose backlogs may have a job that fits, in order. No job there has failed. */
+  *#tenantsFrom(first: string): Generator<string> {
     const { tenant, error } = this.#filter
     const backlogs = this.#queue.state.table.backlogs.of(this.#queue.key)
-    const names = tenant === null ? [...backlogs.keys()] : [tenant]
-    return error === '' ? names.filter(name => name >= first && backlogs.has(name)) : []
+    const name = tenant ?? first
+    if (error === '' && name >= first && backlogs.has(name)) yield name
+    if (error === '' && tenant === null) yield* backlogs.keysAfter(first)
   }
 
   #visitEntry(location: JobLocation, isWanted?: (entry: StreamEntry) => boolean): void {

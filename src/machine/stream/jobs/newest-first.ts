@@ -180,7 +180,8 @@ function donePage(
   const table = JobTable.of(queue.state, queue.key)
   const wanted = from.batch ?? { low: 0, high: NUMBER_MAX, stretch: WHOLE_TABLE, below: bound }
   const { low, high, found } = scanBatch(queue, wanted)
-  const stretch = table && wanted.stretch && doneRecordsIn(table, wanted.stretch, found)
+  const stretch =
+    table && wanted.stretch && doneRecordsIn(table, wanted.stretch, found, budget.jobsLeft)
   const left = take(below(wanted.below, found), end =>
     doneCursorText(bound, { low, high, stretch, below: end }),
   )

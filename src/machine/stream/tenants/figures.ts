@@ -28,6 +28,7 @@ const RETRIES_MAX = 16
 const NEVER = Number.POSITIVE_INFINITY
 const NO_SHARE: Readonly<Share> = { count: 0, since: NEVER }
 
+type FirstHeld = ReadonlyMap<number, StreamId>
 /** `waiting` includes the jobs that wait for a retry. */
 export type TenantCounts = { waiting: number; running: number; dead: number }
 
@@ -43,7 +44,6 @@ export class TenantFigures {
   /** Null: the stream is missing, or the queue has no tenants. */
   readonly #unread: Tally | null
   readonly #dead: Tally | null
-  #held: ReadonlyMap<number, StreamId> | null = null
 
   constructor(queue: JobQueue) {
     this.#queue = queue
@@ -97,14 +97,39 @@ export class TenantFigures {
   }
 
   /**
-   * How long ago its oldest waiting job was added or became due. Null: none waits.
+   * For each tenant, how long ago its oldest waiting job was added or became due. Null: none waits.
    * One in its backoff counts as 0, as does one that is parked or held behind a job that has parked.
    */
-  oldestWaitOf(name: string): Ms | null {
+  oldestWaitsOf(names: readonly string[]): (Ms | null)[] {
+    const held = this.#firstHeldOf(names)
+    return names.map(name => this.#oldestWaitOf(name, held))
+  }
+
+  /** By the numbers of the tenants. */
+  #firstHeldOf(names: readonly string[]): FirstHeld {
+    const { group } = this.#queue
+    const [stream, lanes] = [this.#stream, group?.management?.lanes]
+    if (!stream || !group || !lanes || lanes.passedCount <= lanes.readyCount) return new Map()
+    const numbers = names.flatMap(name => {
+      const {
+        rowCount = 0,
+        line,
+        running = 0,
+        retryCount = 0,
+        number = 0,
+      } = group.turns?.named(name) ?? {}
+      return name === '' || rowCount > (line?.size ?? 0) + running + retryCount ? number : []
+    })
+    const journals = journalsIn({ stream, group })
+    const hasParked = journals ? (head: StreamId) => journals.forgivenOf(head) > 0 : undefined
+    return lanes.firstHeld(new Set(numbers), HELD_ROWS_MAX, hasParked)
+  }
+
+  #oldestWaitOf(name: string, held: FirstHeld): Ms | null {
     if (this.countsOf(name).waiting === 0) return null
     const stream = this.#stream
     const { group, now } = this.#queue
-    const times = this.#firstRowsOf(name).map(id => {
+    const times = this.#firstRowsOf(name, held).map(id => {
       const wokeAt = stream && group && wokeAtOf({ stream, group }, id, now)
       if (wokeAt !== null) return wokeAt
       const entry = stream?.orElse(() => stream.get(id), null)
@@ -117,7 +142,7 @@ export class TenantFigures {
   }
 
   /** The oldest of the tenant's entries that are in its line, due for a retry, and held. */
-  #firstRowsOf(name: string): StreamId[] {
+  #firstRowsOf(name: string, firstHeld: FirstHeld): StreamId[] {
     const { group, now } = this.#queue
     const lanes = group?.management?.lanes
     const tenant = group?.turns?.named(name)
@@ -125,14 +150,8 @@ export class TenantFigures {
     const due = (tenant ? tenant.retries : group.order)?.ready(now, RETRIES_MAX) ?? []
     tenant?.line.first()
     const lined = tenant ? tenant.line.valid && tenant.line.id() : lanes?.firstReady()
-    const mayBeHeld =
-      name === '' ||
-      (tenant && tenant.rowCount > tenant.line.size + tenant.running + tenant.retryCount)
     const journals = this.#stream && journalsIn({ stream: this.#stream, group })
-    const hasParked = journals ? (head: StreamId) => journals.forgivenOf(head) > 0 : undefined
-    if (lanes && mayBeHeld && lanes.passedCount > lanes.readyCount)
-      this.#held ??= lanes.firstHeld(HELD_ROWS_MAX, hasParked)
-    const held = this.#held?.get(tenant?.number ?? 0)
+    const held = firstHeld.get(tenant?.number ?? 0)
     // The ID of a job that has woken does not tell how long it has waited.
     const retries = journals ? due : [due.length > 0 && due.reduce(earlierId)]
     return [...retries, lined, held].flatMap(id => id || [])

@@ -121,7 +121,8 @@ function tenants(queue: JobQueue, { after, count }: TenantsArgs, at: ApplyContex
     .take(count + 1)
     .toArray()
   const names = rest.slice(0, count)
-  const replies = names.map(name => {
+  const waits = figures.oldestWaitsOf(names)
+  const replies = names.map((name, i) => {
     const { waiting, running, dead } = figures.countsOf(name)
     const { concurrency, rateCount, rateMs, weight, pausedUntil } = figures.limitsOf(name)
     const pauseMs = Math.max(0, pausedUntil - queue.now)
@@ -131,7 +132,7 @@ function tenants(queue: JobQueue, { after, count }: TenantsArgs, at: ApplyContex
       waiting: integer(waiting),
       running: integer(running),
       dead: integer(dead),
-      'oldest-wait': integer(figures.oldestWaitOf(name) ?? -1),
+      'oldest-wait': integer(waits[i] ?? -1),
       concurrency: integer(concurrency),
       'rate-count': integer(rateCount),
       'rate-ms': integer(rateMs),

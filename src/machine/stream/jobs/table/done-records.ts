@@ -3,13 +3,23 @@
 // Records are in the order in which their jobs ended, except for the copies that the sweep has made. Those are older
 // than all others, so they are read in a second round.
 
-import { compareIds, MAX_ID, MIN_ID, previousId, type StreamId } from '../../stream-id.ts'
+import {
+  compareIds,
+  equalIds,
+  laterId,
+  MAX_ID,
+  MIN_ID,
+  previousId,
+  type StreamId,
+} from '../../stream-id.ts'
 import type { DoneJob } from '../latest-done.ts'
 import type { JobTable } from './job-table.ts'
 import { recordOfEntry } from './table-record.ts'
 
-/** A job has two records as a rule. Each page decodes all of a batch. */
+/** Each page decodes all of a batch. */
 const BATCH_RECORDS_MAX = 10_000
+const BATCH_RECORDS_MIN = 500
+const RECORDS_A_JOB = 2
 const BATCH_BYTES_MAX = 2 * 1024 * 1024
 
 /** The records from `first` to `last`: either the copies among them, or the others. */
@@ -21,16 +31,23 @@ export type Stretch = {
 
 export const WHOLE_TABLE: Stretch = { ofCopies: false, first: MIN_ID, last: MAX_ID }
 
-/** Adds the done jobs from the end of `wanted` to `found`. @returns the part of it that the bounds have allowed */
+/**
+ * Adds the done jobs from the end of `wanted` to `found`. A new batch that needs no sorting is as large as its page.
+ *
+ * @returns the part of `wanted` that the bounds have allowed
+ */
 export function doneRecordsIn(
   { stream, index }: JobTable,
   wanted: Stretch,
   found: DoneJob[],
+  pageJobs: number,
 ): Stretch {
   const { runs } = stream
   const last = compareIds(wanted.last, stream.topId()) < 0 ? wanted.last : stream.topId()
-  const bounds = { count: BATCH_RECORDS_MAX, bytesMax: BATCH_BYTES_MAX }
-  let [first, count, bytes] = [wanted.first, 0, 0]
+  const isInOrder = equalIds(wanted.first, MIN_ID) && !wanted.ofCopies && found.length === 0
+  const most = isInOrder ? Math.max(BATCH_RECORDS_MIN, RECORDS_A_JOB * pageJobs) : BATCH_RECORDS_MAX
+  const bounds = { count: most, bytesMax: BATCH_BYTES_MAX }
+  let [first, count, bytes] = [laterId(wanted.first, stream.firstId()), 0, 0]
   stream.foresee({ from: first, to: last, ...bounds, isReverse: true })
   stream.range(first, last, Number.POSITIVE_INFINITY, true, (place, buffer, words) => {
     const record = recordOfEntry(place, { bytes: buffer, bounds: words })
