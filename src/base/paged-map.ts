@@ -6,7 +6,7 @@ const CHANGES_SHARE = 1 / 8
 
 export interface PagedKeys {
   /** The keys above `after` in rising order, or all for null. The map must not change meanwhile. */
-  keysAfter(after: string | null): Iterator<string>
+  keysAfter(after: string | null): IterableIterator<string>
 }
 
 export class PagedMap<V> extends Map<string, V> implements PagedKeys {

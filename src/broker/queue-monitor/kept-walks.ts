@@ -23,8 +23,13 @@ export type Candidate = Place & {
   /** The figures that have placed it, if any. */
   readonly jobs?: JobFigures
 }
-/** The first keys after a cursor in their order, and the number of all. */
-export type Walk = { readonly candidates: readonly Candidate[]; readonly total: number }
+export type Walk = {
+  /** The first keys after a cursor, in their order. */
+  readonly candidates: readonly Candidate[]
+  readonly total: number
+  /** The keys that list partitions. Only the asked node can place their queues. */
+  readonly lists: readonly string[]
+}
 
 export function byPlace(a: Place, b: Place): number {
   return b.value - a.value || byName(a.key, b.key)
@@ -33,14 +38,14 @@ export function byPlace(a: Place, b: Place): number {
 export class KeptWalk {
   /** They have no records, which would keep deleted data alive. */
   readonly #placed: readonly (Omit<Candidate, 'record'> & { readonly recordKey: string })[]
-  readonly #total: number
+  readonly #rest: Omit<Walk, 'candidates'>
   /** A move brings keys that the walk has not seen. */
   readonly #slots: readonly unknown[]
   #next = 0
 
-  constructor({ candidates, total }: Walk, trackers: readonly ShardTracker[]) {
-    this.#placed = candidates.map(({ record, ...rest }) => ({ ...rest, recordKey: record.key }))
-    this.#total = total
+  constructor({ candidates, ...rest }: Walk, trackers: readonly ShardTracker[]) {
+    this.#placed = candidates.map(({ record, ...place }) => ({ ...place, recordKey: record.key }))
+    this.#rest = rest
     this.#slots = trackers.map(({ keyspace }) => keyspace.states.visible)
   }
 
@@ -58,7 +63,7 @@ export class KeptWalk {
         candidates.push({ ...each, record })
     }
     const isEnough = candidates.length === count || placed.length < walkLimits.keysMax
-    return isEnough ? { candidates, total: this.#total } : null
+    return isEnough ? { ...this.#rest, candidates } : null
   }
 }
 

@@ -264,12 +264,12 @@ function listedKeyOf(
 /**
  * Finds the first `count` keys after the cursor, and adds the lists of partitions to `shares`.
  *
- * @param keysIn the keys to look at in one database; undefined: all
+ * @param looked null: it looks at all keys
  */
 function* walkOf(
   query: Query,
   count: number,
-  keysIn: (tracker: ShardTracker) => readonly string[] | undefined,
+  looked: readonly string[] | null,
   shares: Shares<QueueShare>,
   partContext: PartContext,
 ): Sliced<Walk> {
@@ -279,6 +279,7 @@ function* walkOf(
   const isMeasured = sort === 'bytes' || sort === 'lag' || isJobSort(sort)
   const named = new Set(keys)
   const jobCost = job === null ? 0 : matchCost(job, ROW_UNITS)
+  const lists: string[] = []
   let total = 0
   for (const tracker of partContext.trackers) {
     const visit = (record: QueueRecord): number => {
@@ -288,6 +289,7 @@ function* walkOf(
       if (glob?.matches(key) === false || !visibility.sees(key)) return cost
       const listed = listedCount(record)
       if (listed > 0) {
+        lists.push(key)
         shares.add(shareOfList(plainRowOf(record, tracker, partContext), listed, job === null))
         return cost + SHARE_UNITS
       }
@@ -298,12 +300,11 @@ function* walkOf(
       if (after === null || byPlace(candidate, after) > 0) top.offer(candidate)
       return cost + (isMeasured ? measureCost(record, tracker) : ROW_UNITS)
     }
-    const looked = keysIn(tracker)
-    yield* looked === undefined
+    yield* looked === null
       ? eachQueue(tracker.keyspace, slicer, visit)
       : eachNamed(tracker, looked, partContext, visit)
   }
-  return { candidates: top.first(), total }
+  return { candidates: top.first(), total, lists }
 }
 
 /** The walk for a page, which an earlier page of its listing may have made. */
@@ -320,18 +321,18 @@ function* walkFor(
     const looked = new Set(
       keys.flatMap(key => (type === 'jobs' ? [key, laterKeyOf(key) ?? key] : key)),
     )
-    return yield* walkOf(query, count, () => [...looked], shares, partContext)
+    return yield* walkOf(query, count, [...looked], shares, partContext)
   }
   const shards = trackers.map(({ id }) => id)
   const id = JSON.stringify([pattern, type, sort, job, visibility.id, database, shards])
   const listing = context.queues.keptWalks.beginPage(id, after)
   const kept = listing?.walk?.page(listing.after, count, trackers)
   if (kept) {
-    yield* walkOf(query, count, ({ census }) => [...census.names], shares, partContext)
+    yield* walkOf(query, count, kept.lists, shares, partContext)
     return kept
   }
   const most = listing === null ? count : Math.max(count, walkLimits.keysMax)
-  const walk = yield* walkOf(query, most, () => undefined, shares, partContext)
+  const walk = yield* walkOf(query, most, null, shares, partContext)
   if (listing !== null && walk.candidates.length >= walkLimits.keysMin)
     listing.walk = new KeptWalk(walk, trackers)
   return { ...walk, candidates: walk.candidates.slice(0, count) }

@@ -67,7 +67,7 @@ export class Tally implements PagedKeys {
     }
   }
 
-  keysAfter(after: string | null): Iterator<string> {
+  keysAfter(after: string | null): IterableIterator<string> {
     return this.#sums.keysAfter(after)
   }
 
