@@ -20,7 +20,7 @@ options = [("grpc.max_receive_message_length", -1)]
 
 def run(job: LeasedJob) -> None:
     try:
-        data = json.loads(job.data)
+        print(data := json.loads(job.data), flush=True)
         time.sleep(data.get("seconds", 0))  # your work goes here
         outcome = JobOutcome(token=job.token, done=json.dumps(data["n"] ** 2).encode())
     except Exception as error:

@@ -1,10 +1,9 @@
-// examples/stub-worker, with stubs that protoc makes from proto/.
+// The workers of examples/stubs/python. compose/stub-example.ts has the other programs, and those in Rust.
 
 import assert from 'node:assert/strict'
-import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
@@ -23,26 +22,23 @@ import { LocalCluster } from '../chaos/cluster.ts'
 import { askAt } from '../chaos/connection.ts'
 import { ONLY_FULL } from '../support/full.ts'
 import { DEFAULT_CONFIG, MANUAL_CONFIG, missingNginx, startNginx } from '../support/nginx.ts'
+import {
+  makePythonStubs,
+  missingPythonStubs,
+  PYTHON,
+  PYTHON_EXAMPLE,
+} from '../support/python-stubs.ts'
 import { until } from '../support/until.ts'
 
-const PYTHON = '/usr/bin/python3'
-const PLUGIN = '/usr/bin/grpc_python_plugin'
-const PROTO = join(import.meta.dirname, '../../proto')
-const WORKER = join(import.meta.dirname, '../../examples/stub-worker/worker.py')
-const STEPS = join(import.meta.dirname, '../../examples/stub-worker/steps.py')
-const STREAMS = join(import.meta.dirname, '../../examples/stub-worker/streams.py')
+const WORKER = join(PYTHON_EXAMPLE, 'worker.py')
+const STEPS = join(PYTHON_EXAMPLE, 'steps.py')
+const STREAMS = join(PYTHON_EXAMPLE, 'streams.py')
 const QUEUE = 'squares'
 const JOBS = 40
 const LEASE_S = 4
 const WAIT_MS = 40_000
 
-const tools = [
-  spawnSync(PYTHON, ['-c', 'import grpc, google.protobuf']),
-  spawnSync('protoc', ['--version']),
-  spawnSync(PLUGIN),
-]
-const skip =
-  tools.some(({ status }) => status !== 0) && 'grpcio, protoc or its plugin for Python is missing'
+const skip = missingPythonStubs()
 
 const REQUESTS = {
   add: JobServiceAddRequest,
@@ -56,20 +52,6 @@ const REQUESTS = {
 function call(node: JobServiceClient, method: keyof typeof REQUESTS, fields: object) {
   const request = REQUESTS[method].fromPartial({ queue: QUEUE, ...fields })
   return promisify(node[method]).call(node, request, { deadline: Date.now() + WAIT_MS })
-}
-
-function makeStubs(t: TestContext): string {
-  const stubs = mkdtempSync(join(tmpdir(), 'slotcast-stubs-'))
-  t.after(() => rmSync(stubs, { recursive: true }))
-  const outputs = [
-    `--python_out=${stubs}`,
-    `--grpc_out=${stubs}`,
-    `--plugin=protoc-gen-grpc=${PLUGIN}`,
-  ]
-  execFileSync('protoc', [...outputs, ...globSync('slotcast/v1/*.proto', { cwd: PROTO })], {
-    cwd: PROTO,
-  })
-  return stubs
 }
 
 function startWorker(
@@ -105,7 +87,7 @@ test('at a follower it does each job once, through a broken call and a kill of t
   skip,
   timeout: 180_000,
 }, async t => {
-  const stubs = makeStubs(t)
+  const stubs = makePythonStubs(t)
   await LocalCluster.run({}, async cluster => {
     await cluster.awaitHome()
     const leader = await cluster.leaderOf(QUEUE)
@@ -155,47 +137,8 @@ test('the manual shows the loop of the example for streams', () => {
   assert.ok(readFileSync(STREAMS, 'utf8').includes(loop))
 })
 
-test('with stubs, a producer, a consumer and a subscriber outlast their leader', {
-  skip: skip || ONLY_FULL,
-  timeout: 180_000,
-}, async t => {
-  const env = { ...process.env, PYTHONPATH: makeStubs(t) }
-  await LocalCluster.run({}, async cluster => {
-    await cluster.awaitHome()
-    const key = 'numbers'
-    const nodes = [1, 2, 3].map(number => cluster.grpcAddress(number)).join()
-    const start = (role: string) => {
-      const child = spawn(PYTHON, [STREAMS, nodes, role, key], { env })
-      t.after(() => child.kill('SIGKILL'))
-      const program = { child, out: '', log: '' }
-      child.stdout.on('data', text => (program.out += text))
-      child.stderr.on('data', text => (program.log += text))
-      return program
-    }
-    const [producer, consumer, subscriber] = ['produce', 'consume', 'subscribe'].map(start)
-    const printed = (program: typeof consumer, text: string): boolean => {
-      for (const { child, log } of [producer, consumer, subscriber]) assert.ok(!child.exitCode, log)
-      return program.out.includes(text)
-    }
-    const hears = (text: string) => async (): Promise<boolean> => {
-      await askAt(cluster.respPort(await cluster.leaderOf(key)), ['SPUBLISH', key, text])
-      return printed(subscriber, text)
-    }
-    await until(hears('before'), 'a message', WAIT_MS, 100)
-    const leader = await cluster.leaderOf(key)
-    const lines = Array.from({ length: 300 }, (_, i) => `${i}\n`).join('')
-    producer.child.stdin.write(lines)
-    await until(() => printed(consumer, '20\n'), 'the first entries', WAIT_MS)
-    await cluster.node(leader).kill()
-    producer.child.stdin.end('last\n')
-    await until(() => printed(consumer, 'last\n'), 'the last entry', WAIT_MS, 100)
-    assert.equal(consumer.out, `${lines}last\n`)
-    await until(hears('after'), 'a message of the new leader', WAIT_MS, 100)
-  })
-})
-
 test('with stubs, a job has a step, children and a wait', { skip, timeout: 180_000 }, async t => {
-  const stubs = makeStubs(t)
+  const stubs = makePythonStubs(t)
   await LocalCluster.run({ nodes: 1 }, async cluster => {
     const [address, queue] = [cluster.grpcAddress(1), 'orders']
     const node = clientAt(t, address)
@@ -267,7 +210,7 @@ function checksOf(node: JobServiceClient, workers: readonly ReturnType<typeof st
 }
 
 test('behind nginx', { skip: ONLY_FULL || skip || missingNginx, timeout: 180_000 }, async t => {
-  const stubs = makeStubs(t)
+  const stubs = makePythonStubs(t)
   await LocalCluster.run({}, async cluster => {
     const nodes = [1, 2, 3].map(number => cluster.grpcAddress(number))
     await using plain = await startNginx(DEFAULT_CONFIG, nodes)
