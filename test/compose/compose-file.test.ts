@@ -20,6 +20,8 @@ import { Imports } from './imports.ts'
 import { jobsIn, startApplications } from './job-applications.ts'
 import { pasteReadme, readmeBlock } from './readme-block.ts'
 import { missingLanguage, SharedTopics } from './shared-topics.ts'
+import { checkStubExample } from './stub-example.ts'
+import { STUB_EXAMPLES } from './stub-programs.ts'
 
 const PROJECT = 'slotcast-test'
 const PORTS = [7000, 7100, 7300, 7400].flatMap(base => [1, 2, 3, 4, 5].map(node => base + node))
@@ -285,6 +287,16 @@ test(
     t.diagnostic(await imports.judge())
   },
 )
+
+for (const example of STUB_EXAMPLES)
+  test(
+    `the example with stubs in ${example.name} loses and doubles nothing while primaries are killed`,
+    {
+      ...patience,
+      skip: skip || example.missing(),
+    },
+    t => checkStubExample(t, example, containersOf('node'), allReady),
+  )
 
 fullTest(
   'services in three languages start in every order while a primary is killed',

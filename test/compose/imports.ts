@@ -11,6 +11,7 @@ import { type Client, connect, InDoubtError, JobError } from '../../src/client/i
 import { askAt, fieldOf, listOf, type Plain } from '../chaos/connection.ts'
 import { until } from '../support/until.ts'
 import { PARTITIONS, PARTS, QUEUES, SEEDS } from './import-plan.ts'
+import { primaryOf } from './primary.ts'
 
 const WORKER = join(import.meta.dirname, 'import-worker.ts')
 const WORKERS = 2
@@ -68,12 +69,8 @@ export class Imports {
   }
 
   /** The number of the node that leads the key of this round. */
-  async primaryOf(round: number): Promise<number> {
-    const slot = slotIn(round)
-    const range = listOf(await askAt(7001, ['CLUSTER', 'SLOTS']))
-      .map(listOf)
-      .find(([first, last]) => Number(first) <= slot && slot <= Number(last))
-    return Number(listOf(range?.[2])[1]) - 7000
+  primaryOf(round: number): Promise<number> {
+    return primaryOf(slotIn(round))
   }
 
   /** Begins to move the key of this round to the next shard. @returns waits for the end, without asking `victim` */
