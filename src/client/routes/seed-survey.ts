@@ -100,7 +100,8 @@ export class SeedSurvey {
         return isOther
       }
       this.#answers.set(seed, reason)
-      return code === status.UNIMPLEMENTED || code === status.FAILED_PRECONDITION
+      // UNIMPLEMENTED may pass, since a proxy without a route causes it too.
+      return code === status.FAILED_PRECONDITION
     }
   }
 }
@@ -133,7 +134,8 @@ export function askMap(
 
 /** Why a gRPC call failed, from the most specific source. */
 export function reasonOf({ code, details, message }: ServiceError): string {
-  if (code === status.UNIMPLEMENTED) return 'this port speaks gRPC, but it is no node of Slotcast'
+  if (code === status.UNIMPLEMENTED)
+    return `this port speaks gRPC, but it is no node of Slotcast, or a proxy has no route to one (${details || 'UNIMPLEMENTED'})`
   if (code === status.DEADLINE_EXCEEDED) return 'the node does not answer'
   const text = details ?? message
   // grpc-js puts the error of the socket into two sentences of its own.

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { createServer as createWebServer } from 'node:http'
+import { createServer as createHttp2Server } from 'node:http2'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import { after, test } from 'node:test'
 import { createServer as createTlsServer } from 'node:tls'
@@ -9,6 +10,7 @@ import { credentials, Server as GrpcServer, ServerCredentials } from '@grpc/grpc
 import { connect } from '../../../src/client/client.ts'
 import { DeadlineError, UsageError } from '../../../src/client/errors.ts'
 import { Topology } from '../../../src/gen/slotcast/v1/topology.ts'
+import { startSwitchboard } from '../../support/switchboard.ts'
 import { PlayedCluster, PlayedNode } from './played-nodes.ts'
 import { TLS_CERTIFICATE, TLS_KEY } from './tls.ts'
 
@@ -91,10 +93,33 @@ test('another gRPC server is not taken for a node', { timeout: 20_000 }, async (
     ),
   )
   const seed = `127.0.0.1:${port}`
-  assert.match(await failure([seed], NEVER_MS), /speaks gRPC, but it is no node of Slotcast$/)
+  assert.match(await failure([seed], SOON_MS), /speaks gRPC, but it is no node of Slotcast, or a/)
   const secure = { credentials: credentials.createSsl() }
   assert.equal(await failure([seed], SOON_MS, secure), `${seed}: this port speaks gRPC without TLS`)
   server.forceShutdown()
+})
+
+test('a proxy without a route is waited for, and then reported', { timeout: 20_000 }, async () => {
+  const answers = {
+    404: { ':status': 404 },
+    502: { ':status': 502 },
+    UNIMPLEMENTED: { ':status': 200, 'content-type': 'application/grpc', 'grpc-status': 12 },
+  }
+  await PlayedCluster.run(1, async cluster => {
+    const outlast = async ([cause, answer]): Promise<void> => {
+      const refusing = createHttp2Server().on('stream', stream => {
+        stream.on('error', () => {})
+        if (!stream.destroyed) stream.resume().respond(answer, { endStream: true })
+      })
+      using proxy = await startSwitchboard(Number((await listen(refusing)).split(':')[1]))
+      const seeds = [`127.0.0.1:${proxy.port}`]
+      const client = connect({ seeds, connectMs: NEVER_MS })
+      assert.match(await failure(seeds, SOON_MS), new RegExp(`: .*${cause}`))
+      proxy.pointAt(cluster.node(1).port)
+      await (await client).close()
+    }
+    await Promise.all(Object.entries(answers).map(outlast))
+  })
 })
 
 test('a seed that may still start is waited for, and then reported', async () => {

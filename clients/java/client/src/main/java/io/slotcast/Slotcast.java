@@ -385,7 +385,8 @@ public final class Slotcast implements AutoCloseable {
     }
 
     /**
-     * Connects to the cluster, and returns the client as soon as one of the addresses has answered.
+     * Connects to the cluster, and returns the client as soon as one of the addresses has answered. A node that is
+     * starting, or a proxy that answers with an error, is asked again until the deadline.
      *
      * @throws UnavailableException if all addresses have failed. The message gives the reason for each
      * @throws ReplyException if the login is refused

@@ -34,7 +34,7 @@ public final class FakeNode implements AutoCloseable {
   public volatile Topology topology = Topology.getDefaultInstance();
   public volatile Function<String, CallResult.Builder> onCommand =
       name -> CallResult.newBuilder().setReply(Reply.newBuilder().setSimple(address()));
-  /** How many of the next sessions end as they do at a proxy without a route. */
+  /** How many of the next sessions and calls for the topology end as they do at a proxy without a route. */
   public final AtomicInteger unrouted = new AtomicInteger();
 
   private final Server server;
@@ -97,7 +97,8 @@ public final class FakeNode implements AutoCloseable {
   private final class Services implements ClusterServiceGrpc.AsyncService, CommandServiceGrpc.AsyncService {
     @Override
     public void getTopology(GetTopologyRequest request, StreamObserver<GetTopologyResponse> caller) {
-      answer(caller, GetTopologyResponse.newBuilder().setTopology(topology).build());
+      if (unrouted.getAndDecrement() > 0) caller.onError(Status.UNIMPLEMENTED.asException());
+      else answer(caller, GetTopologyResponse.newBuilder().setTopology(topology).build());
     }
 
     @Override

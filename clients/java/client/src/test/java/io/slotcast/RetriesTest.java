@@ -42,6 +42,18 @@ class RetriesTest {
   }
 
   @Test
+  void connectWaitsForAProxyWithoutARouteAndThenNamesIt() throws IOException {
+    try (var node = new FakeNode()) {
+      node.unrouted.set(3);
+      FakeNode.clientOf(node.address()).connect().close();
+      assertEquals(-1, node.unrouted.get());
+      node.unrouted.set(Integer.MAX_VALUE);
+      var hasty = Slotcast.builder(node.address()).deadline(Duration.ofSeconds(1));
+      fails(UnavailableException.class, node.address() + ": UNIMPLEMENTED", hasty::connect);
+    }
+  }
+
+  @Test
   void aTailOutlastsAProxyWithoutARoute() throws IOException {
     try (var node = new FakeNode(); var client = FakeNode.clientOf(node.address()).connect()) {
       node.unrouted.set(3);

@@ -41,7 +41,10 @@ final class Discovery {
 
   private synchronized void failed(String seed, RuntimeException error) {
     errors.put(seed, error);
-    if (error instanceof ReplyException && Errors.passes(error)) cluster.after(RETRY_MS, () -> ask(seed));
+    // A call that has begun and then broken may have met a proxy, which can get its route back.
+    boolean passes =
+        error instanceof Errors.Link link ? link.sent : error instanceof ReplyException && Errors.passes(error);
+    if (passes) cluster.after(RETRY_MS, () -> ask(seed));
     else if (++failed == errors.size()) fail();
     else if (error instanceof ReplyException) cluster.after(REFUSAL_MS, this::fail);
   }
