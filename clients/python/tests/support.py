@@ -44,6 +44,8 @@ class FakeNode:
     def __init__(self) -> None:
         self.address = ""
         self.topology_delay = 0
+        self.topology_calls = 0
+        self.unrouted = 0  # So many calls for the topology end as at a proxy without a route.
         self.version = 0
         self.outcomes: list[Outcome | grpc.StatusCode | None] = []
         self.calls: list[Call] = []
@@ -67,6 +69,9 @@ class FakeNode:
         return items()
 
     async def topology(self, request: bytes, context: Any) -> bytes:
+        self.topology_calls += 1
+        if self.topology_calls <= self.unrouted:
+            await context.abort(grpc.StatusCode.UNIMPLEMENTED, "no route")
         await asyncio.sleep(self.topology_delay)
         return b""
 

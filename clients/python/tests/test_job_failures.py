@@ -173,6 +173,31 @@ async def test_a_call_leaves_a_hung_node_but_not_a_slow_one(
     assert len(peers) == len(set(peers)) == attempts, "each attempt has a new connection"
 
 
+async def test_waits_share_a_probe_that_does_not_wait_for_their_slices(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("slotcast._queue._WAIT_SLICE", 60)
+    monkeypatch.setattr("slotcast._job_service._PROBE_AFTER", 0.1)
+
+    async def wait(request: bytes, context: Any) -> None:
+        await asyncio.sleep(60)
+
+    async with fake_node(Wait=grpc.unary_unary_rpc_method_handler(wait)) as node, connect(node.address) as client:
+        node.topology_calls, node.topology_delay = 0, 9
+        waits = asyncio.gather(*(client.queue("q").wait(f"{n}", timeout=60) for n in range(20)))
+        await soon(lambda: node.topology_calls)
+        await asyncio.sleep(0.2)
+        assert node.topology_calls == 1
+        waits.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await waits
+
+
+async def test_connect_outlasts_a_proxy_without_a_route() -> None:
+    async with fake_node() as node:
+        node.unrouted = 3
+        async with connect(node.address):
+            assert node.topology_calls == 4
+
+
 async def test_a_new_call_repeats_the_starts_of_its_jobs() -> None:
     starts: list[dict[str, float]] = []
 

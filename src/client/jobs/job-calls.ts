@@ -32,12 +32,11 @@ type Plan<Q, A> = {
   readonly isRepeatable: boolean
   /** Whether an answer settles the doubt that an earlier attempt has left. Without it, no attempt leaves any. */
   readonly isProof?: (answer: A) => boolean
-  /** `blocksMs`: how long the node may wait before it answers. */
-  readonly options: CallOptions & { readonly blocksMs?: number }
+  readonly options: CallOptions
 }
 type Call<Q, A> = Plan<Q, A> & { readonly endsAt: number; lastError?: Error }
 
-/** A node that answers another call is only slow: it may be waiting for a shard. */
+/** A node that answers another call is only slow: it may be waiting for a shard, or for a job. */
 function probe(line: Line): void {
   line.probe ??= line.connection.ask(ClusterServiceService.getTopology, {}, () => {
     line.probe = null
@@ -158,7 +157,7 @@ export class JobCalls {
     const silence = (): number => {
       // A connection to a machine or a pod that is gone may hang. Nothing was sent, so it gets only half the time.
       if (!connection.wasMade) return 2 * (performance.now() - since)
-      const owedSince = Math.max(since + (call.options.blocksMs ?? 0), connection.heardAt)
+      const owedSince = Math.max(since, connection.heardAt)
       return call.isRepeatable ? performance.now() - owedSince : 0
     }
     let timer: NodeJS.Timeout | undefined

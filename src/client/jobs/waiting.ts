@@ -47,7 +47,7 @@ export async function awaitDone(
     },
   }
   do {
-    const call = { ...options, deadlineMs: leftMs() + GRACE_MS, blocksMs: SLICE_MS }
+    const call = { ...options, deadlineMs: leftMs() + GRACE_MS }
     const { job } = await calls.repeating(JobServiceService.wait, request, call).catch(error => {
       if (!(error instanceof DeadlineError)) throw error
       throw new JobError(id, 'timeout', `${late}, as far as is known: ${error.message}`, error)

@@ -49,6 +49,8 @@ class Line:
         self.address = address
         self.channel = channel
         self.is_retired = False
+        self.probing = asyncio.Lock()
+        self.probed_at = 0.0
         self._users = 0
 
     async def __aenter__(self) -> Self:

@@ -85,7 +85,7 @@ async def ask[Response: Message](
                         continue
                     is_sent = True
                     try:
-                        async with _while_alive(cluster, line, blocks, patience):
+                        async with _while_alive(cluster, line, patience):
                             answer = await cluster.ask(line, f"JobService/{method}", request, response)
                         if in_doubt and ends_doubt and not ends_doubt(answer):
                             break
@@ -116,15 +116,14 @@ async def ask[Response: Message](
 
 
 @contextlib.asynccontextmanager
-async def _while_alive(cluster: Cluster, line: Line, blocks: float, patience: float) -> AsyncIterator[None]:
+async def _while_alive(cluster: Cluster, line: Line, patience: float) -> AsyncIterator[None]:
     """Raises TimeoutError if the node hangs. One that answers other calls is only slow, and may finish its work."""
 
     async def probe() -> None:
-        await asyncio.sleep(blocks + _PROBE_AFTER)
+        await asyncio.sleep(_PROBE_AFTER)
         while not silence.expired():
             silence.reschedule(asyncio.get_running_loop().time() + patience)
-            with contextlib.suppress(grpc.aio.AioRpcError, ClosedError):
-                await cluster.ask(line, "ClusterService/GetTopology", GetTopologyRequest(), GetTopologyResponse)
+            await _probe(cluster, line)
             if not silence.expired():
                 silence.reschedule(None)
             await asyncio.sleep(_PROBE_AFTER)
@@ -135,3 +134,13 @@ async def _while_alive(cluster: Cluster, line: Line, blocks: float, patience: fl
             yield
         finally:
             probing.cancel()
+
+
+async def _probe(cluster: Cluster, line: Line) -> None:
+    """Returns once the node has answered. Calls share a recent answer, since a thousand of them may wait for jobs."""
+    now = asyncio.get_running_loop().time
+    async with line.probing:
+        if now() - line.probed_at > _PROBE_AFTER / 3:
+            with contextlib.suppress(grpc.aio.AioRpcError, ClosedError):
+                await cluster.ask(line, "ClusterService/GetTopology", GetTopologyRequest(), GetTopologyResponse)
+            line.probed_at = now()

@@ -38,7 +38,7 @@ from ._tasks import Tasks
 from ._tenants import PARKED_FILTER_VERSION, TENANTS_VERSION, JobFilter, tenant_name, write_filter
 from ._worker import Worker
 
-# Seconds. A wait comes in slices, which show a hung node, and in short ones while other waits have no room.
+# Seconds. A wait comes in slices, and in short ones while other waits have no room.
 _WAIT_SLICE = 1.5
 _CROWDED_WAIT_SLICE = 0.25
 _RUN_REMEMBERED_MS = 60_000
