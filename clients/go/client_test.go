@@ -152,6 +152,37 @@ func TestConsumingAPlainGroup(t *testing.T) {
 	check(t, next(t, ended))
 }
 
+func TestAConsumerThatIsReadyMissesNothing(t *testing.T) {
+	t.Parallel()
+	c, key := live(t, nil)
+	ready, seen := make(chan struct{}, 1), make(chan string, 9)
+	handler := func(ctx context.Context, d *Delivery) {
+		d.Ack(ctx)
+		seen <- d.ID
+	}
+	options := ConsumeOptions{Stream: key, Group: "g", Consumer: "c", Ready: ready}
+	equal(t, hasCode(c.Consume(t.Context(), handler, options), "NOGROUP"), true)
+	equal(t, len(ready), 0)
+
+	do(t, c, "XADD", key, "*", "age", "old")
+	for _, options.CreateFrom = range []string{"$", "$", ""} {
+		stop, ended := begin(t, func(ctx context.Context) error { return c.Consume(ctx, handler, options) })
+		next(t, ready)
+		id := do(t, c, "XADD", key, "*", "age", "new")
+		equal(t, any(next(t, seen)), id)
+		stop()
+		check(t, next(t, ended))
+	}
+}
+
+func TestConnectOutlastsAProxyWithoutARoute(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	f.unrouted.Store(3)
+	f.connect(t)
+	equal(t, f.unrouted.Load(), -1)
+}
+
 func TestPubSub(t *testing.T) {
 	t.Parallel()
 	c, name := live(t, nil)

@@ -24,6 +24,9 @@ type ConsumeOptions struct {
 	ClaimMinIdle time.Duration
 	// ShutdownTimeout is how long a stopping consumer waits for its handlers. By default there is no limit.
 	ShutdownTimeout time.Duration
+	// Ready gets one value once the group exists. With the CreateFrom "$", the group gets every entry that is appended
+	// after that. If Consume returns earlier, the channel gets nothing.
+	Ready chan<- struct{}
 }
 
 // Consume reads a stream as a consumer of a group, and calls the handler for each entry in a goroutine of its own. The
@@ -87,7 +90,7 @@ func (c *consumer) run(ctx context.Context) error {
 	renewing, stopRenewing := context.WithCancel(context.Background())
 	background.Go(func() { c.renewLeases(renewing) })
 	background.Go(func() {
-		c.fail(c.client.cluster.follow(c.reading, slotOf(c.Stream), c.receive))
+		c.fail(c.read())
 		c.giveBack()
 	})
 	<-c.reading.Done()
@@ -98,6 +101,46 @@ func (c *consumer) run(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
+}
+
+// read returns nil once the shutdown begins, or a permanent error.
+func (c *consumer) read() error {
+	if c.Ready != nil {
+		if err := c.awaitGroup(); c.reading.Err() != nil {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		go c.tellReady()
+	}
+	return c.client.cluster.follow(c.reading, slotOf(c.Stream), c.receive)
+}
+
+// tellReady has a goroutine of its own, so that a program which has stopped waiting does not hold up the consumer.
+func (c *consumer) tellReady() {
+	select {
+	case c.Ready <- struct{}{}:
+	case <-c.reading.Done():
+	}
+}
+
+// awaitGroup sends a command, because a Consume call does not confirm that its group exists.
+func (c *consumer) awaitGroup() error {
+	// No pending entry follows this ID, so a read from it only checks the group.
+	const lastID = "18446744073709551615-18446744073709551613"
+	args := []any{"XREADGROUP", "GROUP", c.Group, c.Consumer, "STREAMS", c.Stream, lastID}
+	if c.CreateFrom != "" {
+		args = []any{"XGROUP", "CREATE", c.Stream, c.Group, c.CreateFrom, "MKSTREAM"}
+	}
+	for failures := 0; ; failures++ {
+		_, err := c.client.write(c.reading, args...)
+		if err == nil || hasCode(err, "BUSYGROUP") {
+			return nil
+		}
+		if isPermanent(err) || !sleep(c.reading, backoff(failures)) {
+			return err
+		}
+	}
 }
 
 // fail begins the shutdown.

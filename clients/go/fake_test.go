@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"slotcast/internal/pb"
@@ -20,6 +22,7 @@ import (
 type fake struct {
 	endpoint *pb.Endpoint
 	hangs    atomic.Bool
+	unrouted atomic.Int32 // calls for the topology that end as at a proxy without a route
 	consume  func(grpc.ServerStream) error
 	jobs     func(grpc.ServerStream) error
 	session  func(grpc.ServerStream) error // in place of the answers
@@ -67,6 +70,9 @@ func (f *fake) serve(_ any, call grpc.ServerStream) error {
 	case "Work", "Get", "Wait", "Remove", "Locate", "Redrive", "ListTenants":
 		return f.jobs(call)
 	case "GetTopology":
+		if f.unrouted.Add(-1) >= 0 {
+			return status.Error(codes.Unimplemented, "no route")
+		}
 		if f.hangs.Swap(false) {
 			<-call.Context().Done()
 			time.Sleep(100 * time.Millisecond) // the client's deadline passes too

@@ -2,21 +2,17 @@
 // repeated when a leader fails.
 
 import { setMaxListeners } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { checkList } from './arguments.ts'
 import { type Entry, streamsOf } from './entry.ts'
-import { SlotcastError } from './errors.ts'
-import type { ExecuteOptions, Executor } from './executor.ts'
+import type { Executor } from './executor.ts'
 import { slotOfKey } from './key-slot.ts'
 import { OptionNames } from './option-names.ts'
+import { persist } from './persist.ts'
 import { contextOf, type Propagator } from './propagator.ts'
-import type { Word } from './session/call.ts'
 import { Fifo } from './session/fifo.ts'
-import type { Value } from './session/value.ts'
 
 const BLOCK_MS = 5_000
 const COUNT = 256
-const REST_MS = 100
 const DEADLINE_MS = 15_000
 
 /** The options of {@link Client.tail}. */
@@ -143,16 +139,4 @@ async function next(executor: Executor, places: Places, signal: AbortSignal): Pr
     places.set(stream, entries.at(-1)?.id ?? (places.get(stream) as string))
   }
   return found
-}
-
-/** Repeats a read for as long as its error may pass. */
-async function persist(executor: Executor, args: Word[], options: ExecuteOptions): Promise<Value> {
-  for (;;) {
-    try {
-      return await executor.execute(args, options)
-    } catch (error) {
-      if (!(error instanceof SlotcastError && error.retryable)) throw error
-      await sleep(REST_MS)
-    }
-  }
 }

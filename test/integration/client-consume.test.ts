@@ -125,3 +125,25 @@ test('an entry that is touched stays with its consumer, and one that is not goes
   await until(() => rescued.some(({ id }) => id === kept), 'the rescuer gets it', 30_000)
   await Promise.all([worker, rescuer].map(consumer => consumer.stop()))
 })
+
+test('a consumer that is ready misses no entry of any stream', async () => {
+  const streams = ['ready-a', 'ready-b', 'ready-c']
+  await client.streams.append('ready-a', { age: 'old' })
+  const consumer = client.consume({ group: 'g', consumer: 'c', streams, createFrom: '$' })
+  await consumer.ready
+  await Promise.all(streams.map(key => client.streams.append(key, { age: 'new' })))
+  const held = hold(consumer)
+  await until(() => held.length >= streams.length, 'the new entries', 20_000)
+  assert.deepEqual(
+    held.map(({ stream, entry }) => `${stream} ${entry.get('age')}`).sort(),
+    streams.map(key => `${key} new`),
+  )
+  const others = { consumer: 'd', streams, stopMs: 0 }
+  const missing = client.consume({ ...others, group: 'missing', createFrom: null })
+  await assert.rejects(missing.ready, { code: 'NOGROUP' })
+  const joining = [null, '$'].map(createFrom =>
+    client.consume({ ...others, group: 'g', createFrom }),
+  )
+  await Promise.all(joining.map(({ ready }) => ready))
+  await Promise.all([consumer, missing, ...joining].map(each => each.stop()))
+})

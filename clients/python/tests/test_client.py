@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from itertools import islice
 from typing import Any
 
 import pytest
@@ -103,6 +104,18 @@ def test_a_plain_group_keeps_entries_for_the_same_consumer_or_a_claim(client: Cl
     with client.consume(name, "group", "second", claim_min_idle=0.05) as consumer:
         taken = [next(consumer), next(consumer)]
         assert sorted(entry.id for entry in taken if entry.ack()) == sorted(ids)
+
+
+def test_a_consumer_that_is_ready_misses_no_entry_of_any_stream(client: Client, name: str) -> None:
+    streams = [f"{name}-{n}" for n in range(3)]
+    with client.consume(streams, "group") as consumer, pytest.raises(slotcast.ReplyError, match="NOGROUP"):
+        consumer.ready()
+    client.append(streams[0], {"age": "old"})
+    for create_from in ("$", "$", None):
+        with client.consume(streams, "group", create_from=create_from) as consumer:
+            consumer.ready()
+            added = {(stream, client.append(stream, {"age": "new"})) for stream in reversed(streams)}
+            assert {(entry.stream, entry.id) for entry in islice(consumer, 3) if entry.ack()} == added
 
 
 def test_a_successor_gets_what_a_dead_consumer_left(client: Client, name: str) -> None:

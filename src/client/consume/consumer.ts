@@ -16,6 +16,7 @@ import type { Word } from '../session/call.ts'
 import { Fifo } from '../session/fifo.ts'
 import type { AppendOptions } from '../typed/append-options.ts'
 import type { Streams } from '../typed/streams.ts'
+import { awaitGroup } from './await-group.ts'
 import { Calls } from './calls.ts'
 import { bytesOf } from './credit.ts'
 import { type AckAction, Delivery, type DeliveryHost, type Failure } from './delivery.ts'
@@ -66,6 +67,7 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
   /** Streams whose strays are being given back. Reading does not go on before that is done. */
   #sweeps = 0
   #stopped: Promise<void> | null = null
+  #ready: Promise<void> | null = null
 
   /** Use `client.consume` to create a consumer. @internal */
   constructor(
@@ -83,7 +85,8 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     const priorities = new Map(Object.entries(options.priorities ?? {}))
     const streams = options.streams.map(name => new Stream(name, priorities.get(name) ?? 0))
     for (const stream of streams) this.#streams.set(stream.name, stream)
-    setMaxListeners(streams.length, this.#closed.signal)
+    // Each stream may have a command for `ready`, and one that gives back strays.
+    setMaxListeners(2 * streams.length, this.#closed.signal)
     this.#queue = new DeliveryQueue(streams.map(({ priority }) => priority))
     this.#calls = new Calls(clusterMap, settings, this.#plan, streams, this.#ledger, {
       deliver: (stream, entries) => this.#deliver(stream, entries),
@@ -109,6 +112,21 @@ export class Consumer implements AsyncIterable<Delivery>, DeliveryHost {
     }
     if (options.signal?.aborted === true) void this.stop()
     else this.#calls.assign()
+  }
+
+  /**
+   * A promise that resolves once the group exists in every stream, even if the loop has not begun. With
+   * `createFrom: '$'`, the group gets every entry that is appended after that. The promise rejects after a permanent
+   * error such as `NOGROUP`, or if the consumer stops first.
+   */
+  get ready(): Promise<void> {
+    const { signal } = this.#closed
+    this.#ready ??= Promise.all(
+      this.#streams
+        .values()
+        .map(({ key }) => awaitGroup(this.#client, key, this.#plan.open, signal)),
+    ).then(() => {})
+    return this.#ready
   }
 
   /**

@@ -165,7 +165,7 @@ class Client(Closable):
         - `consumer` is the consumer's name in the group. The default is a new, unique name.
         - `prefetch` is how many unfinished entries the consumer may hold from each stream. The default is 32.
         - `create_from` creates the group if it is missing. With `"0"` the group reads the stream from its start, and
-          with `"$"` it reads only new entries.
+          with `"$"` it reads the entries that are appended once `Consumer.ready` has returned.
         - `claim_min_idle` makes the consumer take over entries that have been unacknowledged for this long. It is for a
           plain group, which is a group without settings.
         """

@@ -9,11 +9,14 @@ from typing import Self
 
 from ._arguments import Duration, decode, milliseconds
 from ._calls import require_loop
-from ._errors import InDoubtError, SlotcastError
+from ._errors import InDoubtError, ReplyError, SlotcastError
 from ._feed import Feed
 from ._generated.consume_pb2 import ConsumeOpen
 from ._holdings import Held
 from ._link import Closable, Link
+
+# No pending entry follows this ID, so a read from it only checks the group.
+_LAST_ID = "18446744073709551615-18446744073709551613"
 
 
 def unique_name() -> str:
@@ -100,6 +103,8 @@ class Consumer(Closable):
         self.name = decode(opening.consumer)
         """The consumer's name in its group."""
         self._link = link
+        self._keys = keys
+        self._opening = opening
         self._arrived: deque[Held] = deque()
         self._changed = asyncio.Event()
         self._error: Exception | None = None
@@ -124,6 +129,24 @@ class Consumer(Closable):
             await self.close()
             raise self._error
         raise StopAsyncIteration
+
+    async def ready(self) -> None:
+        """Waits until the group exists in every stream, even if your loop has not begun.
+
+        With `create_from="$"`, the group gets every entry that is appended after that. Like a command, the call raises
+        an exception at the client's deadline, or after a permanent error such as `NOGROUP`.
+        """
+        # A Consume call does not confirm that its group exists, so a command finds it out.
+        opening = self._opening
+        for key in self._keys:
+            try:
+                if opening.HasField("create_from"):
+                    await self._link.ask("XGROUP", "CREATE", key, opening.group, opening.create_from, "MKSTREAM")
+                else:
+                    await self._link.ask("XREADGROUP", "GROUP", opening.group, self.name, "STREAMS", key, _LAST_ID)
+            except ReplyError as error:
+                if error.code != "BUSYGROUP":
+                    raise
 
     async def close(self) -> None:
         """Stops reading, and waits until the cluster has answered all acknowledgements.

@@ -29,6 +29,7 @@ class Consumer(Rooted[_consumer.Consumer], Closing[_consumer.Consumer]):
     It ends when you close it. Several threads may iterate over it at once.
     """
 
+    ready = blocking(_consumer.Consumer.ready)
     close = blocking(_consumer.Consumer.close)
 
     @property
