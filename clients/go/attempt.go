@@ -77,7 +77,7 @@ func (a *attempt) run() {
 			outcome = outcomeOf(Unrecoverable(err))
 		default:
 			outcome = outcomeOf(err)
-			outcome.Rethrown = end.rethrown
+			outcome.Rethrown, outcome.Recapped = end.rethrown, a.recapped()
 		}
 		if err != nil && end.parked == nil {
 			a.report(err, isUnreadable)

@@ -40,6 +40,7 @@ type journal struct {
 	open    map[uint32]*cellRequest
 	errors  stepErrors
 	idle    sync.Cond
+	recap   *recap // nil if the job has none
 
 	answers      int           // how many calls have got their final answer
 	lastAnswered *cellCall     // among those outside of all steps
@@ -81,6 +82,9 @@ func (a *attempt) openJournal() *journal {
 	if a.journal.Load() == nil {
 		j := &journal{attempt: a, running: map[*cellCall]bool{}, open: map[uint32]*cellRequest{}, knowsParked: map[string]bool{}}
 		j.idle.L = &a.worker.mu
+		if a.leased.GetHasRecap() {
+			j.recap = &recap{wanted: map[string]bool{}, failed: map[string]bool{}}
+		}
 		if a.journal.CompareAndSwap(nil, j) {
 			context.AfterFunc(a.ctx.real(), func() {
 				a.worker.mu.Lock()
@@ -224,8 +228,12 @@ func (j *journal) submit(r *cellRequest) error {
 		if r.call.hasAsked = true; r.wire.Caught != nil {
 			j.errors.leave(nil)
 		}
-		r.wire.Token, w.asking = w.held.tokenOf(a), append(w.asking, r)
-		w.wakeSend.raise()
+		if j.recap == nil {
+			j.send(r)
+		} else {
+			j.recap.held = append(j.recap.held, r)
+			j.advanceRecap()
+		}
 	}
 	return nil
 }
@@ -248,7 +256,19 @@ func (w *worker) stalled() (attempts []*attempt) {
 
 // The functions below need the worker's lock, except for nextCells.
 
+func (j *journal) send(r *cellRequest) {
+	w := j.attempt.worker
+	r.wire.Token, w.asking = w.held.tokenOf(j.attempt), append(w.asking, r)
+	w.wakeSend.raise()
+}
+
 func (j *journal) answer(r *cellRequest, answer *pb.CellAnswer) {
+	if r.wire.GetRecap() {
+		j.close(r)
+		j.recap.takePage(answer.GetRecap().GetCells())
+		j.advanceRecap()
+		return
+	}
 	if part := answer.GetChildren(); part != nil {
 		if r.outcomes = append(r.outcomes[:min(int(part.First), len(r.outcomes))], part.Outcomes...); part.More {
 			return
@@ -310,6 +330,9 @@ func (j *journal) previousOf(c *cellCall) string {
 
 func (j *journal) close(r *cellRequest) {
 	delete(j.open, r.wire.Call)
+	if c := j.recap; c != nil {
+		c.held = slices.DeleteFunc(c.held, func(each *cellRequest) bool { return each == r })
+	}
 	close(r.ended)
 	j.idle.Broadcast()
 }
@@ -331,10 +354,12 @@ func (j *journal) abort(err error) {
 	j.refuseAll(j.fatal)
 }
 
-// unanswered returns the open requests in the order of their calls.
+// unanswered returns the requests that are open at the node, in the order of their calls.
 func (j *journal) unanswered() (requests []*cellRequest) {
 	for _, call := range slices.Sorted(maps.Keys(j.open)) {
-		requests = append(requests, j.open[call])
+		if r := j.open[call]; j.recap == nil || !slices.Contains(j.recap.held, r) {
+			requests = append(requests, r)
+		}
 	}
 	return requests
 }

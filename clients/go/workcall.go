@@ -197,7 +197,8 @@ func (w *worker) nextFrame() *pb.JobServiceWorkRequest {
 			continue
 		}
 		outcome := &pb.JobOutcome{
-			Token: w.held.tokenOf(a), Outcome: a.outcome.Outcome, Failure: a.outcome.Failure, Rethrown: a.outcome.Rethrown,
+			Token: w.held.tokenOf(a), Outcome: a.outcome.Outcome, Failure: a.outcome.Failure,
+			Rethrown: a.outcome.Rethrown, Recapped: a.outcome.Recapped,
 		}
 		addProgress(outcome.Token) // the node ignores progress that follows the outcome
 		frame.Outcomes, size = append(frame.Outcomes, outcome), size+proto.Size(outcome)

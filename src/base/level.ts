@@ -112,6 +112,8 @@ export const KEEPING_LEVEL: Level = 17
 export const GONE_ENTRIES_LEVEL: Level = 17
 /** From this level on an ack whose result has no room is refused (machine/stream/jobs/result-room.ts). */
 export const KEPT_RESULTS_LEVEL: Level = 17
+/** From this level on a library gets the cells that its handler has passed (broker/jobs/journal/recap.ts). */
+export const RECAP_LEVEL: Level = 17
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

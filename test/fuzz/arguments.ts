@@ -540,6 +540,7 @@ const READS: Readonly<Record<string, fc.Arbitrary<ArgvBuilder>>> = {
   'xjob|cell': words(stream, leased, digit, 'step'),
   'xjob|cells': words(stream, id, '0'),
   'xjob|letters': words(stream, digit),
+  'xjob|recap': words(stream, leased, '0'),
   'xjob|outcomes': words(stream, id, digit, '0'),
   'xjob|get': words(stream, job, ofGroup),
   'xjob|list': words(

@@ -91,7 +91,7 @@ export class Attempt {
 
   openJournal(): Journal {
     if (this.journal !== null) return this.journal
-    this.journal = new Journal(this.leased.token, () => this.#changed(this))
+    this.journal = new Journal(this.leased.token, () => this.#changed(this), this.leased.hasRecap)
     if (this.isCancelled || this.outcome !== null) this.#closeJournal()
     return this.journal
   }

@@ -8,14 +8,18 @@ import {
   type ChildOutcomes,
 } from '../../gen/slotcast/v1/work.ts'
 import { UnrecoverableError } from '../errors.ts'
+import { PAGE_CALL, type Recap } from './recap.ts'
 
 /** More than the token, the tags and the lengths of a request take in a frame. */
 const OVERHEAD_BYTES = 1024
+const NAME_TAG_BYTES = 3
+/** Requests wait so long for the next recorded call, which a changed handler may never make. */
+const HOLD_MS = 50
 
 export type OpenRequest = {
   readonly request: CellRequest
   /** Its size in a frame, or a little more. */
-  readonly bytes: number
+  bytes: number
   /** By `performance.now()`. */
   readonly askedAt: number
   /** The outcomes of children that have come so far. */
@@ -33,10 +37,18 @@ export class CellRequests {
   /** The answers that wait until the handler has done all that an earlier one lets it do at once. */
   readonly #answered: (readonly [OpenRequest, CellAnswer])[] = []
   #isPausing = false
+  readonly #recap: Recap | null
+  readonly #previousOf: (call: number) => string
+  /** The open requests that the recap may answer, or that wait for its end. */
+  readonly #held = new Set<OpenRequest>()
+  #isAdvancing = false
+  #holdTimer: NodeJS.Timeout | undefined
 
-  /** @param changed there is a request to send */
-  constructor(changed: () => void) {
+  /** @param changed there is a request to send @param recap null: the job has none */
+  constructor(changed: () => void, recap: Recap | null, previousOf: (call: number) => string) {
     this.#changed = changed
+    this.#recap = recap
+    this.#previousOf = previousOf
   }
 
   get hasUnsent(): boolean {
@@ -52,10 +64,10 @@ export class CellRequests {
     return this.#unsent.splice(0)
   }
 
-  /** A new call of Work needs all requests that have no whole answer. @returns them */
-  repeat(): CellRequest[] {
-    this.#unsent = [...this.#open.values()]
-    return this.#unsent.map(({ request }) => request)
+  /** A new call of Work needs all requests that have no whole answer, and its node does not know which calls have ended. */
+  repeat(): void {
+    this.#unsent = [...this.#open.values()].filter(open => !this.#held.has(open))
+    for (const { request } of this.#unsent) request.previous = this.#previousOf(request.call)
   }
 
   ask(request: CellRequest): Promise<CellAnswer> {
@@ -68,9 +80,73 @@ export class CellRequests {
         )
       const open = { request, bytes, askedAt: performance.now(), outcomes: [], resolve, reject }
       this.#open.set(request.call, open)
-      this.#unsent.push(open)
-      this.#changed()
+      if (this.#recap === null || request.call === PAGE_CALL) this.#send(open)
+      else {
+        this.#held.add(open)
+        this.#advanceSoon()
+      }
     })
+  }
+
+  #send(open: OpenRequest): void {
+    const { request } = open
+    this.#recap?.release(request)
+    for (const name of request.recapped) open.bytes += NAME_TAG_BYTES + Buffer.byteLength(name)
+    this.#unsent.push(open)
+    this.#changed()
+  }
+
+  /** An answer of the recap comes in a later turn, like one of the node, so the handler has begun all that it can. */
+  #advanceSoon(): void {
+    if (this.#isAdvancing || this.#held.size === 0) return
+    this.#isAdvancing = true
+    setImmediate(() => {
+      this.#isAdvancing = false
+      this.#advance(this.#recap as Recap)
+    })
+  }
+
+  #advance(recap: Recap): void {
+    const held = [...this.#held]
+    if (held.length === 0 || this.#open.has(PAGE_CALL)) return
+    if (this.#answered.length > 0) return this.#advanceSoon()
+    // Only the node can order the calls that it knows.
+    if (held.length < this.#open.size || held.some(({ request }) => recap.hasNewError(request)))
+      return this.#release()
+    if (!recap.isListed) return this.#askForPage(recap, '')
+    for (const open of held) {
+      const cell = recap.nextFor(open.request)
+      if (cell === null) continue
+      this.#stopHolding()
+      if (cell.answer === undefined) return this.#askForPage(recap, cell.name)
+      recap.use(cell)
+      this.#held.delete(open)
+      this.take({ ...cell.answer, call: open.request.call })
+      return this.#advanceSoon()
+    }
+    if (recap.isUnderWay || held.some(({ request }) => recap.has(request)))
+      this.#holdTimer ??= setTimeout(() => this.#release(), HOLD_MS)
+    else this.#release()
+  }
+
+  #askForPage(recap: Recap, name: string): void {
+    // A failure ends the held requests too.
+    this.ask(recap.pageRequest(name)).catch(() => {})
+  }
+
+  #stopHolding(): void {
+    clearTimeout(this.#holdTimer)
+    this.#holdTimer = undefined
+  }
+
+  #release(): void {
+    const held = [...this.#held]
+    this.#stopHolding()
+    this.#held.clear()
+    for (const open of held) {
+      open.request.previous = this.#previousOf(open.request.call)
+      this.#send(open)
+    }
   }
 
   /** @param isAtOnce the answer comes from a test, whose timers may be fake */
@@ -80,6 +156,11 @@ export class CellRequests {
     if (open === undefined) return
     if (answer?.$case === 'children' && !gather(open.outcomes, answer.value)) return
     this.#open.delete(call)
+    if (call === PAGE_CALL) {
+      this.#recap?.takePage(answer?.$case === 'recap' ? answer.value.cells : [])
+      this.#advanceSoon()
+      return
+    }
     if (answer?.$case === 'children') answer.value.outcomes = open.outcomes
     if (isAtOnce || (answer?.$case === 'empty' && beginsStep(open.request))) open.resolve(given)
     else if (this.#answered.push([open, given]) === 1 && !this.#isPausing) this.#handOver()
@@ -98,6 +179,8 @@ export class CellRequests {
     for (const [{ reject }] of this.#answered.splice(0)) reject(error)
     for (const { reject } of this.#open.values()) reject(error)
     this.#open.clear()
+    this.#held.clear()
+    this.#stopHolding()
     this.#unsent = []
   }
 }

@@ -6,6 +6,7 @@ import { durationOf } from '../consume/duration.ts'
 import { ProtocolError, ReplyError, UnrecoverableError } from '../errors.ts'
 import { CellCall, type CellKind, ObservedPromise, type Scope } from './cell-call.ts'
 import { beginsStep, CellRequests } from './cell-requests.ts'
+import { Recap } from './recap.ts'
 import { restoreError } from './recorded-error.ts'
 import { type CallError, StepErrors } from './step-errors.ts'
 import { isThrown, propertyOf, walkCauses } from './thrown.ts'
@@ -51,6 +52,8 @@ function comesFromParked(error: unknown): boolean {
 export class Journal {
   readonly requests: CellRequests
   readonly errors = new StepErrors()
+  /** Null: the job has none. */
+  readonly recap: Recap | null
   /** The link takes it, and sends it. */
   late: LateBranch | null = null
   readonly #token: string
@@ -82,10 +85,12 @@ export class Journal {
   #fatal: Thrown | null = null
 
   /** @param changed there is a request to send */
-  constructor(token: string, changed: () => void) {
+  constructor(token: string, changed: () => void, hasRecap = false) {
     this.#token = token
     this.#changed = changed
-    this.requests = new CellRequests(changed)
+    this.recap = hasRecap ? new Recap(token) : null
+    const previousOf = (call: number): string => this.#running.get(call)?.[0].previous ?? ''
+    this.requests = new CellRequests(changed, this.recap, previousOf)
   }
 
   get isParked(): boolean {
@@ -99,12 +104,6 @@ export class Journal {
 
   takeParked(): ParkedJob {
     return { cells: this.#parkedFor, caught: this.errors.takeCaught(), runsAgain: this.#runsAgain }
-  }
-
-  /** The node of a new call of Work does not know which calls have ended. */
-  repeat(): void {
-    for (const request of this.requests.repeat())
-      request.previous = this.#running.get(request.call)?.[0].previous ?? ''
   }
 
   /** Runs one call of the handler. */
@@ -304,6 +303,7 @@ export class Journal {
       caught,
       within,
       previous,
+      recapped: [],
     }
     const { answer, permanent, endsAttempt } = await this.requests.ask(request)
     if (answer === undefined) throw new ProtocolError(`the answer for ${name} is empty`)

@@ -49,6 +49,7 @@ export class SeriesJob implements Leased {
   readonly delivery: number
   readonly id: string
   readonly keepResult = false
+  readonly hasRecap = false
   readonly tenant = ''
   readonly timeout: Leased['timeout']
 

@@ -60,7 +60,13 @@ export class TestJob<Data> extends Job<Data> {
       name: Buffer.from(name),
       value: Buffer.from(value),
     }))
-    const unused = { token: '', data: Buffer.alloc(0), keepResult: false, timeout: undefined }
+    const unused = {
+      token: '',
+      data: Buffer.alloc(0),
+      keepResult: false,
+      timeout: undefined,
+      hasRecap: false,
+    }
     const reported: unknown[] = []
     const broker = new TestJournal(options)
     const attempt = new Attempt(

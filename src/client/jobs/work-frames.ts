@@ -32,6 +32,7 @@ const JOB = {
   first: 0x58,
   tenant: 0x62,
   idempotencyKey: 0x6a,
+  hasRecap: 0x70,
 } as const
 // Numbers of the fields of JobServiceWorkRequest, TokenSeries and JobOutcome.
 const REQUEST = { outcomes: 4, done: 7 } as const
@@ -104,6 +105,7 @@ function readJob(
     series: undefined,
     first: 0,
     tenant: '',
+    hasRecap: false,
   }
   const outer = reader.open()
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
@@ -120,6 +122,7 @@ function readJob(
     else if (tag === JOB.first) job.first = reader.varint()
     else if (tag === JOB.tenant) job.tenant = reader.text()
     else if (tag === JOB.idempotencyKey) job.idempotencyKey = reader.text()
+    else if (tag === JOB.hasRecap) job.hasRecap = reader.flag()
     else reader.skip(tag)
   }
   reader.close(outer)

@@ -77,8 +77,11 @@ function addNews(frame: JobServiceWorkRequest, attempt: Attempt): number {
   if (isShort) return addDone(frame, leased)
   const { token } = leased
   if (progress !== null) frame.progress.push({ token, value: progress })
-  if (outcome !== null) frame.outcomes.push({ token, outcome, failure, rethrown: attempt.rethrown })
+  const recapped = outcome === null ? [] : (attempt.journal?.recap?.takeUsed() ?? [])
+  if (outcome !== null)
+    frame.outcomes.push({ token, outcome, failure, rethrown: attempt.rethrown, recapped })
   let bytes = token.length + (progress?.length ?? 0)
+  for (const name of recapped) bytes += Buffer.byteLength(name)
   if (outcome?.$case === 'parked') bytes += ParkedJob.encode(outcome.value).finish().length
   else if (outcome !== null && outcome.$case !== 'released') bytes += outcome.value.length
   return failure === undefined ? bytes : bytes + Buffer.byteLength(String(failure))
@@ -157,7 +160,7 @@ export class WorkLink {
     })
     for (const attempt of this.#held.all()) {
       attempt.owesStart = attempt.elapsedMs !== null
-      attempt.journal?.repeat()
+      attempt.journal?.requests.repeat()
       this.#noteUnsent(attempt)
     }
     this.#flush({ ...this.#open, keys: [], held: this.#heldTokens, resumes: this.#wasReady })

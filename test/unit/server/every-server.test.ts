@@ -309,6 +309,7 @@ test('calls that stand end when their user is removed', async () => {
 
 const STANDS_IN = {
   ...{ xaddmany: 'xadd', 'xjob|cell': 'xreadgroup', 'xjob|outcomes': 'xreadgroup' },
+  'xjob|recap': 'xreadgroup',
   ...{ 'xjob|open': 'xnack', 'xjob|park': 'xnack', 'xjob|fill': 'xnack', 'xjob|seal': 'xnack' },
   ...{ 'xjob|report': 'xnack', 'xjob|cells': 'xjob|get', 'xjob|letters': 'xjob|get' },
   ...{ 'xjob|children': 'xjob|remove', 'xjob|sent': 'xjob|remove' },

@@ -516,7 +516,9 @@ type JobOutcome struct {
 	Failure *JobFailure `protobuf:"bytes,7,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
 	// The names of the steps and sets of children whose errors have ended the attempt: the handler has thrown them, or
 	// has made them the cause of what it has thrown. The node forgets those errors, so the next attempt is a real retry.
-	Rethrown      []string `protobuf:"bytes,9,rep,name=rethrown,proto3" json:"rethrown,omitempty"`
+	Rethrown []string `protobuf:"bytes,9,rep,name=rethrown,proto3" json:"rethrown,omitempty"`
+	// As in CellRequest, for the calls that no request has named.
+	Recapped      []string `protobuf:"bytes,10,rep,name=recapped,proto3" json:"recapped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -629,6 +631,13 @@ func (x *JobOutcome) GetFailure() *JobFailure {
 func (x *JobOutcome) GetRethrown() []string {
 	if x != nil {
 		return x.Rethrown
+	}
+	return nil
+}
+
+func (x *JobOutcome) GetRecapped() []string {
+	if x != nil {
+		return x.Recapped
 	}
 	return nil
 }
@@ -842,8 +851,10 @@ type LeasedJob struct {
 	Tenant string `protobuf:"bytes,12,opt,name=tenant,proto3" json:"tenant,omitempty"`
 	// A text that no other job has, and that is the same in every attempt. In a series, replace its `*` as in `token`.
 	IdempotencyKey string `protobuf:"bytes,13,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The job has a long journal, so it pays to ask for its `recap`. Only a worker that `takes_step_errors` gets this.
+	HasRecap      bool `protobuf:"varint,14,opt,name=has_recap,json=hasRecap,proto3" json:"has_recap,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeasedJob) Reset() {
@@ -967,6 +978,13 @@ func (x *LeasedJob) GetIdempotencyKey() string {
 	return ""
 }
 
+func (x *LeasedJob) GetHasRecap() bool {
+	if x != nil {
+		return x.HasRecap
+	}
+	return false
+}
+
 // Tells the worker to stop a handler.
 type JobCancellation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1040,6 +1058,7 @@ type CellRequest struct {
 	//	*CellRequest_Sleep
 	//	*CellRequest_Signal
 	//	*CellRequest_Children
+	//	*CellRequest_Recap
 	Kind isCellRequest_Kind `protobuf_oneof:"kind"`
 	// With `step`, in place of a `result`: the function has thrown. The answer is `empty` once it is this call's turn, and
 	// the handler then gets the error. Nothing is stored until the error comes in `caught`.
@@ -1051,7 +1070,9 @@ type CellRequest struct {
 	Within []uint32 `protobuf:"varint,11,rep,packed,name=within,proto3" json:"within,omitempty"`
 	// The name of the last call that has ended while this one was open, if any. Only calls with the same `within` count.
 	// A node that has taken over the attempt learns the order of the calls from this.
-	Previous      string `protobuf:"bytes,12,opt,name=previous,proto3" json:"previous,omitempty"`
+	Previous string `protobuf:"bytes,12,opt,name=previous,proto3" json:"previous,omitempty"`
+	// The names of the calls that the worker has answered from its recap since its last request, in that order.
+	Recapped      []string `protobuf:"bytes,14,rep,name=recapped,proto3" json:"recapped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1159,6 +1180,15 @@ func (x *CellRequest) GetChildren() *NewChildren {
 	return nil
 }
 
+func (x *CellRequest) GetRecap() bool {
+	if x != nil {
+		if x, ok := x.Kind.(*CellRequest_Recap); ok {
+			return x.Recap
+		}
+	}
+	return false
+}
+
 func (x *CellRequest) GetFailed() bool {
 	if x != nil {
 		return x.Failed
@@ -1185,6 +1215,13 @@ func (x *CellRequest) GetPrevious() string {
 		return x.Previous
 	}
 	return ""
+}
+
+func (x *CellRequest) GetRecapped() []string {
+	if x != nil {
+		return x.Recapped
+	}
+	return nil
 }
 
 type isCellRequest_Kind interface {
@@ -1217,6 +1254,12 @@ type CellRequest_Children struct {
 	Children *NewChildren `protobuf:"bytes,8,opt,name=children,proto3,oneof"`
 }
 
+type CellRequest_Recap struct {
+	// Asks for the cells that earlier runs have passed, one request at a time. The answer is `recap`. The first request
+	// has no `name`. A later one names a cell whose answer is missing. It needs cluster version 17.
+	Recap bool `protobuf:"varint,13,opt,name=recap,proto3,oneof"`
+}
+
 func (*CellRequest_Step) isCellRequest_Kind() {}
 
 func (*CellRequest_Result) isCellRequest_Kind() {}
@@ -1226,6 +1269,8 @@ func (*CellRequest_Sleep) isCellRequest_Kind() {}
 func (*CellRequest_Signal) isCellRequest_Kind() {}
 
 func (*CellRequest_Children) isCellRequest_Kind() {}
+
+func (*CellRequest_Recap) isCellRequest_Kind() {}
 
 // An error of a step or of a set of children that the handler has gone on past. It needs cluster version 17.
 type CaughtError struct {
@@ -1503,6 +1548,7 @@ type CellAnswer struct {
 	//	*CellAnswer_Children
 	//	*CellAnswer_Error
 	//	*CellAnswer_Thrown
+	//	*CellAnswer_Recap
 	Answer isCellAnswer_Answer `protobuf_oneof:"answer"`
 	// With `error`: another attempt would fail too, so reject the job unless the handler catches the error.
 	Permanent bool `protobuf:"varint,8,opt,name=permanent,proto3" json:"permanent,omitempty"`
@@ -1618,6 +1664,15 @@ func (x *CellAnswer) GetThrown() []byte {
 	return nil
 }
 
+func (x *CellAnswer) GetRecap() *Recap {
+	if x != nil {
+		if x, ok := x.Answer.(*CellAnswer_Recap); ok {
+			return x.Recap
+		}
+	}
+	return nil
+}
+
 func (x *CellAnswer) GetPermanent() bool {
 	if x != nil {
 		return x.Permanent
@@ -1666,6 +1721,11 @@ type CellAnswer_Thrown struct {
 	Thrown []byte `protobuf:"bytes,9,opt,name=thrown,proto3,oneof"`
 }
 
+type CellAnswer_Recap struct {
+	// A page of the recap. It may be empty.
+	Recap *Recap `protobuf:"bytes,11,opt,name=recap,proto3,oneof"`
+}
+
 func (*CellAnswer_Value) isCellAnswer_Answer() {}
 
 func (*CellAnswer_Empty) isCellAnswer_Answer() {}
@@ -1677,6 +1737,137 @@ func (*CellAnswer_Children) isCellAnswer_Answer() {}
 func (*CellAnswer_Error) isCellAnswer_Answer() {}
 
 func (*CellAnswer_Thrown) isCellAnswer_Answer() {}
+
+func (*CellAnswer_Recap) isCellAnswer_Answer() {}
+
+// Cells that a worker may answer without asking (docs/reference/job-service.md#recaps).
+type Recap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first page lists all of them, oldest first. A later one has only names and answers.
+	Cells         []*RecappedCell `protobuf:"bytes,1,rep,name=cells,proto3" json:"cells,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Recap) Reset() {
+	*x = Recap{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Recap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Recap) ProtoMessage() {}
+
+func (x *Recap) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Recap.ProtoReflect.Descriptor instead.
+func (*Recap) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Recap) GetCells() []*RecappedCell {
+	if x != nil {
+		return x.Cells
+	}
+	return nil
+}
+
+// A cell that a handler has passed in an earlier run.
+type RecappedCell struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cell's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// What the call must be: `step`, `sleep`, `signal`, or `children COUNT DIGEST QUEUE`. The digest is the CRC-32, in
+	// decimal, over the length of each child's data in decimal and then that data.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the cell whose call must end first, if any.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// Other calls were open when it ended, so give other threads a moment to begin them.
+	Beside bool `protobuf:"varint,4,opt,name=beside,proto3" json:"beside,omitempty"`
+	// Its whole answer, without `token` and `call`. If unset, a later page may have it.
+	Answer        *CellAnswer `protobuf:"bytes,5,opt,name=answer,proto3" json:"answer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecappedCell) Reset() {
+	*x = RecappedCell{}
+	mi := &file_slotcast_v1_work_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecappedCell) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecappedCell) ProtoMessage() {}
+
+func (x *RecappedCell) ProtoReflect() protoreflect.Message {
+	mi := &file_slotcast_v1_work_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecappedCell.ProtoReflect.Descriptor instead.
+func (*RecappedCell) Descriptor() ([]byte, []int) {
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RecappedCell) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RecappedCell) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RecappedCell) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *RecappedCell) GetBeside() bool {
+	if x != nil {
+		return x.Beside
+	}
+	return false
+}
+
+func (x *RecappedCell) GetAnswer() *CellAnswer {
+	if x != nil {
+		return x.Answer
+	}
+	return nil
+}
 
 // A part of the outcomes of one call's children, in the order of the request.
 type ChildOutcomes struct {
@@ -1695,7 +1886,7 @@ type ChildOutcomes struct {
 
 func (x *ChildOutcomes) Reset() {
 	*x = ChildOutcomes{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	mi := &file_slotcast_v1_work_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1898,7 @@ func (x *ChildOutcomes) String() string {
 func (*ChildOutcomes) ProtoMessage() {}
 
 func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[15]
+	mi := &file_slotcast_v1_work_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1911,7 @@ func (x *ChildOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildOutcomes.ProtoReflect.Descriptor instead.
 func (*ChildOutcomes) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{15}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ChildOutcomes) GetFirst() uint32 {
@@ -1768,7 +1959,7 @@ type ChildOutcome struct {
 
 func (x *ChildOutcome) Reset() {
 	*x = ChildOutcome{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[16]
+	mi := &file_slotcast_v1_work_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1971,7 @@ func (x *ChildOutcome) String() string {
 func (*ChildOutcome) ProtoMessage() {}
 
 func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[16]
+	mi := &file_slotcast_v1_work_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1984,7 @@ func (x *ChildOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChildOutcome.ProtoReflect.Descriptor instead.
 func (*ChildOutcome) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{16}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ChildOutcome) GetState() string {
@@ -1839,7 +2030,7 @@ type ParkedJob struct {
 
 func (x *ParkedJob) Reset() {
 	*x = ParkedJob{}
-	mi := &file_slotcast_v1_work_proto_msgTypes[17]
+	mi := &file_slotcast_v1_work_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +2042,7 @@ func (x *ParkedJob) String() string {
 func (*ParkedJob) ProtoMessage() {}
 
 func (x *ParkedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_slotcast_v1_work_proto_msgTypes[17]
+	mi := &file_slotcast_v1_work_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +2055,7 @@ func (x *ParkedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParkedJob.ProtoReflect.Descriptor instead.
 func (*ParkedJob) Descriptor() ([]byte, []int) {
-	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{17}
+	return file_slotcast_v1_work_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ParkedJob) GetCells() []string {
@@ -1932,7 +2123,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\aelapsed\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aelapsed\"9\n" +
 	"\vJobProgress\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xf8\x02\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\x94\x03\n" +
 	"\n" +
 	"JobOutcome\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
@@ -1943,7 +2134,9 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\breleased\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\breleased\x120\n" +
 	"\x06parked\x18\b \x01(\v2\x16.slotcast.v1.ParkedJobH\x00R\x06parked\x126\n" +
 	"\afailure\x18\a \x01(\v2\x17.slotcast.v1.JobFailureH\x01R\afailure\x88\x01\x01\x12\x1a\n" +
-	"\brethrown\x18\t \x03(\tR\brethrownB\t\n" +
+	"\brethrown\x18\t \x03(\tR\brethrown\x12\x1a\n" +
+	"\brecapped\x18\n" +
+	" \x03(\tR\brecappedB\t\n" +
 	"\aoutcomeB\n" +
 	"\n" +
 	"\b_failure\"\xb6\x03\n" +
@@ -1960,7 +2153,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x10confirmed_series\x18\b \x03(\v2\x18.slotcast.v1.TokenSeriesR\x0fconfirmedSeries\x12-\n" +
 	"\x05cells\x18\t \x03(\v2\x17.slotcast.v1.CellAnswerR\x05cells\x12!\n" +
 	"\fserves_cells\x18\n" +
-	" \x01(\bR\vservesCells\"\x99\x03\n" +
+	" \x01(\bR\vservesCells\"\xb6\x03\n" +
 	"\tLeasedJob\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x14\n" +
@@ -1976,10 +2169,11 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	" \x01(\v2\x19.slotcast.v1.PackedFieldsR\x06series\x12\x14\n" +
 	"\x05first\x18\v \x01(\rR\x05first\x12\x16\n" +
 	"\x06tenant\x18\f \x01(\tR\x06tenant\x12'\n" +
-	"\x0fidempotency_key\x18\r \x01(\tR\x0eidempotencyKey\"?\n" +
+	"\x0fidempotency_key\x18\r \x01(\tR\x0eidempotencyKey\x12\x1b\n" +
+	"\thas_recap\x18\x0e \x01(\bR\bhasRecap\"?\n" +
 	"\x0fJobCancellation\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x9f\x03\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xd3\x03\n" +
 	"\vCellRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
 	"\x04call\x18\x02 \x01(\rR\x04call\x12\x12\n" +
@@ -1989,11 +2183,13 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x05sleep\x18\x06 \x01(\v2\x19.google.protobuf.DurationH\x00R\x05sleep\x121\n" +
 	"\x06signal\x18\a \x01(\v2\x17.slotcast.v1.SignalWaitH\x00R\x06signal\x126\n" +
 	"\bchildren\x18\b \x01(\v2\x18.slotcast.v1.NewChildrenH\x00R\bchildren\x12\x16\n" +
+	"\x05recap\x18\r \x01(\bH\x00R\x05recap\x12\x16\n" +
 	"\x06failed\x18\t \x01(\bR\x06failed\x120\n" +
 	"\x06caught\x18\n" +
 	" \x03(\v2\x18.slotcast.v1.CaughtErrorR\x06caught\x12\x16\n" +
 	"\x06within\x18\v \x03(\rR\x06within\x12\x1a\n" +
-	"\bprevious\x18\f \x01(\tR\bpreviousB\x06\n" +
+	"\bprevious\x18\f \x01(\tR\bprevious\x12\x1a\n" +
+	"\brecapped\x18\x0e \x03(\tR\brecappedB\x06\n" +
 	"\x04kind\"S\n" +
 	"\vCaughtError\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -2015,7 +2211,7 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"partitions\x18\x04 \x01(\rH\x00R\n" +
 	"partitions\x88\x01\x01\x125\n" +
 	"\bremember\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\brememberB\r\n" +
-	"\v_partitions\"\xc7\x02\n" +
+	"\v_partitions\"\xf3\x02\n" +
 	"\n" +
 	"CellAnswer\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
@@ -2025,11 +2221,20 @@ const file_slotcast_v1_work_proto_rawDesc = "" +
 	"\x04park\x18\x05 \x01(\bH\x00R\x04park\x128\n" +
 	"\bchildren\x18\x06 \x01(\v2\x1a.slotcast.v1.ChildOutcomesH\x00R\bchildren\x12*\n" +
 	"\x05error\x18\a \x01(\v2\x12.slotcast.v1.ErrorH\x00R\x05error\x12\x18\n" +
-	"\x06thrown\x18\t \x01(\fH\x00R\x06thrown\x12\x1c\n" +
+	"\x06thrown\x18\t \x01(\fH\x00R\x06thrown\x12*\n" +
+	"\x05recap\x18\v \x01(\v2\x12.slotcast.v1.RecapH\x00R\x05recap\x12\x1c\n" +
 	"\tpermanent\x18\b \x01(\bR\tpermanent\x12!\n" +
 	"\fends_attempt\x18\n" +
 	" \x01(\bR\vendsAttemptB\b\n" +
-	"\x06answer\"\x8a\x01\n" +
+	"\x06answer\"8\n" +
+	"\x05Recap\x12/\n" +
+	"\x05cells\x18\x01 \x03(\v2\x19.slotcast.v1.RecappedCellR\x05cells\"\x95\x01\n" +
+	"\fRecappedCell\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x16\n" +
+	"\x06beside\x18\x04 \x01(\bR\x06beside\x12/\n" +
+	"\x06answer\x18\x05 \x01(\v2\x17.slotcast.v1.CellAnswerR\x06answer\"\x8a\x01\n" +
 	"\rChildOutcomes\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x125\n" +
 	"\boutcomes\x18\x02 \x03(\v2\x19.slotcast.v1.ChildOutcomeR\boutcomes\x12\x12\n" +
@@ -2058,7 +2263,7 @@ func file_slotcast_v1_work_proto_rawDescGZIP() []byte {
 	return file_slotcast_v1_work_proto_rawDescData
 }
 
-var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_slotcast_v1_work_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_slotcast_v1_work_proto_goTypes = []any{
 	(*JobServiceWorkRequest)(nil),  // 0: slotcast.v1.JobServiceWorkRequest
 	(*WorkOpen)(nil),               // 1: slotcast.v1.WorkOpen
@@ -2075,16 +2280,18 @@ var file_slotcast_v1_work_proto_goTypes = []any{
 	(*SignalWait)(nil),             // 12: slotcast.v1.SignalWait
 	(*NewChildren)(nil),            // 13: slotcast.v1.NewChildren
 	(*CellAnswer)(nil),             // 14: slotcast.v1.CellAnswer
-	(*ChildOutcomes)(nil),          // 15: slotcast.v1.ChildOutcomes
-	(*ChildOutcome)(nil),           // 16: slotcast.v1.ChildOutcome
-	(*ParkedJob)(nil),              // 17: slotcast.v1.ParkedJob
-	(*QueueSettings)(nil),          // 18: slotcast.v1.QueueSettings
-	(*durationpb.Duration)(nil),    // 19: google.protobuf.Duration
-	(*JobFailure)(nil),             // 20: slotcast.v1.JobFailure
-	(*Field)(nil),                  // 21: slotcast.v1.Field
-	(*PackedFields)(nil),           // 22: slotcast.v1.PackedFields
-	(*NewJob)(nil),                 // 23: slotcast.v1.NewJob
-	(*Error)(nil),                  // 24: slotcast.v1.Error
+	(*Recap)(nil),                  // 15: slotcast.v1.Recap
+	(*RecappedCell)(nil),           // 16: slotcast.v1.RecappedCell
+	(*ChildOutcomes)(nil),          // 17: slotcast.v1.ChildOutcomes
+	(*ChildOutcome)(nil),           // 18: slotcast.v1.ChildOutcome
+	(*ParkedJob)(nil),              // 19: slotcast.v1.ParkedJob
+	(*QueueSettings)(nil),          // 20: slotcast.v1.QueueSettings
+	(*durationpb.Duration)(nil),    // 21: google.protobuf.Duration
+	(*JobFailure)(nil),             // 22: slotcast.v1.JobFailure
+	(*Field)(nil),                  // 23: slotcast.v1.Field
+	(*PackedFields)(nil),           // 24: slotcast.v1.PackedFields
+	(*NewJob)(nil),                 // 25: slotcast.v1.NewJob
+	(*Error)(nil),                  // 26: slotcast.v1.Error
 }
 var file_slotcast_v1_work_proto_depIdxs = []int32{
 	1,  // 0: slotcast.v1.JobServiceWorkRequest.open:type_name -> slotcast.v1.WorkOpen
@@ -2094,37 +2301,40 @@ var file_slotcast_v1_work_proto_depIdxs = []int32{
 	2,  // 4: slotcast.v1.JobServiceWorkRequest.done:type_name -> slotcast.v1.TokenSeries
 	9,  // 5: slotcast.v1.JobServiceWorkRequest.cells:type_name -> slotcast.v1.CellRequest
 	11, // 6: slotcast.v1.JobServiceWorkRequest.late:type_name -> slotcast.v1.LateBranch
-	18, // 7: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
-	19, // 8: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
-	19, // 9: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
-	17, // 10: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
-	20, // 11: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
+	20, // 7: slotcast.v1.WorkOpen.settings:type_name -> slotcast.v1.QueueSettings
+	21, // 8: slotcast.v1.JobStart.elapsed:type_name -> google.protobuf.Duration
+	21, // 9: slotcast.v1.JobOutcome.released:type_name -> google.protobuf.Duration
+	19, // 10: slotcast.v1.JobOutcome.parked:type_name -> slotcast.v1.ParkedJob
+	22, // 11: slotcast.v1.JobOutcome.failure:type_name -> slotcast.v1.JobFailure
 	8,  // 12: slotcast.v1.JobServiceWorkResponse.cancelled:type_name -> slotcast.v1.JobCancellation
 	7,  // 13: slotcast.v1.JobServiceWorkResponse.jobs:type_name -> slotcast.v1.LeasedJob
-	19, // 14: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
+	21, // 14: slotcast.v1.JobServiceWorkResponse.ping:type_name -> google.protobuf.Duration
 	2,  // 15: slotcast.v1.JobServiceWorkResponse.confirmed_series:type_name -> slotcast.v1.TokenSeries
 	14, // 16: slotcast.v1.JobServiceWorkResponse.cells:type_name -> slotcast.v1.CellAnswer
-	21, // 17: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
-	19, // 18: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
-	22, // 19: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
-	19, // 20: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
+	23, // 17: slotcast.v1.LeasedJob.fields:type_name -> slotcast.v1.Field
+	21, // 18: slotcast.v1.LeasedJob.timeout:type_name -> google.protobuf.Duration
+	24, // 19: slotcast.v1.LeasedJob.series:type_name -> slotcast.v1.PackedFields
+	21, // 20: slotcast.v1.CellRequest.sleep:type_name -> google.protobuf.Duration
 	12, // 21: slotcast.v1.CellRequest.signal:type_name -> slotcast.v1.SignalWait
 	13, // 22: slotcast.v1.CellRequest.children:type_name -> slotcast.v1.NewChildren
 	10, // 23: slotcast.v1.CellRequest.caught:type_name -> slotcast.v1.CaughtError
-	19, // 24: slotcast.v1.LateBranch.after:type_name -> google.protobuf.Duration
-	19, // 25: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
-	23, // 26: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
-	19, // 27: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
-	19, // 28: slotcast.v1.NewChildren.remember:type_name -> google.protobuf.Duration
-	15, // 29: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
-	24, // 30: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
-	16, // 31: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
-	10, // 32: slotcast.v1.ParkedJob.caught:type_name -> slotcast.v1.CaughtError
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	21, // 24: slotcast.v1.LateBranch.after:type_name -> google.protobuf.Duration
+	21, // 25: slotcast.v1.SignalWait.timeout:type_name -> google.protobuf.Duration
+	25, // 26: slotcast.v1.NewChildren.jobs:type_name -> slotcast.v1.NewJob
+	21, // 27: slotcast.v1.NewChildren.timeout:type_name -> google.protobuf.Duration
+	21, // 28: slotcast.v1.NewChildren.remember:type_name -> google.protobuf.Duration
+	17, // 29: slotcast.v1.CellAnswer.children:type_name -> slotcast.v1.ChildOutcomes
+	26, // 30: slotcast.v1.CellAnswer.error:type_name -> slotcast.v1.Error
+	15, // 31: slotcast.v1.CellAnswer.recap:type_name -> slotcast.v1.Recap
+	16, // 32: slotcast.v1.Recap.cells:type_name -> slotcast.v1.RecappedCell
+	14, // 33: slotcast.v1.RecappedCell.answer:type_name -> slotcast.v1.CellAnswer
+	18, // 34: slotcast.v1.ChildOutcomes.outcomes:type_name -> slotcast.v1.ChildOutcome
+	10, // 35: slotcast.v1.ParkedJob.caught:type_name -> slotcast.v1.CaughtError
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_slotcast_v1_work_proto_init() }
@@ -2149,6 +2359,7 @@ func file_slotcast_v1_work_proto_init() {
 		(*CellRequest_Sleep)(nil),
 		(*CellRequest_Signal)(nil),
 		(*CellRequest_Children)(nil),
+		(*CellRequest_Recap)(nil),
 	}
 	file_slotcast_v1_work_proto_msgTypes[13].OneofWrappers = []any{}
 	file_slotcast_v1_work_proto_msgTypes[14].OneofWrappers = []any{
@@ -2158,6 +2369,7 @@ func file_slotcast_v1_work_proto_init() {
 		(*CellAnswer_Children)(nil),
 		(*CellAnswer_Error)(nil),
 		(*CellAnswer_Thrown)(nil),
+		(*CellAnswer_Recap)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2167,7 +2379,7 @@ func file_slotcast_v1_work_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_slotcast_v1_work_proto_rawDesc), len(file_slotcast_v1_work_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -55,6 +55,7 @@ class Lease:
         """For each job in turn, one for each name."""
         self.first = job.first
         self.idempotency_key = job.idempotency_key
+        self.has_recap = job.has_recap
 
 
 class Attempt:

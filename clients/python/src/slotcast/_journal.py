@@ -23,6 +23,7 @@ from ._classes import ErrorClasses
 from ._errors import Parked, SlotcastError, UnrecoverableError, is_retry_later, text_of, without_parked
 from ._generated.work_pb2 import CaughtError, CellAnswer, CellRequest, JobOutcome
 from ._new_job import NewJob
+from ._recap import NEVER_STORED
 from ._recorded_error import NEVER_RECORDED, Record, read_error, write_error
 from ._step_errors import StepErrors
 from ._task_groups import TaskGroups
@@ -289,7 +290,7 @@ class Journal:
         Returns its answer, and the request with which `release` then ends it.
         """
         number = next(self._numbers)
-        request = CellRequest(call=number, name=f"@cancelled:{number}", step=True, within=step.first.within)
+        request = CellRequest(call=number, name=f"{NEVER_STORED}{number}", step=True, within=step.first.within)
         self._send(request, answer := running_future())
         return answer, request
 

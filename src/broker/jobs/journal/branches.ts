@@ -72,7 +72,7 @@ export class Branches {
   begin(name: string, number: number, within: readonly number[], previous: string): Turn {
     const call = this.order.callOf(name, within.at(-1) ?? 0)
     this.#names.set(number, name)
-    call.previous = previous
+    this.order.notePrevious(call, previous)
     this.order.enter(call, 'reading')
     const names = within.slice(-CELLS_MAX).flatMap(each => this.#names.get(each) ?? [])
     return { branches: this, call, within: names }

@@ -1,11 +1,11 @@
 // Ends the calls of one attempt in the same order in every run, so that a race keeps its winner.
 //
 // A call that was open when another one ended stores that one's name. When the handler runs again, its answer waits
-// for the other's. A call that ends for the first time comes after all recorded ones. Sequential calls store nothing.
+// for the other's. A call that ends for the first time comes after all recorded ones. Sequential calls store `ALONE`.
 
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Ms } from '../../../base/types.ts'
-import type { Order } from '../../../machine/stream/journal/cell.ts'
+import { ALONE, type Order } from '../../../machine/stream/journal/cell.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import type { JobCommands } from '../commands.ts'
 
@@ -45,7 +45,7 @@ export type Completion = {
   readonly at: Ms
   /** It is a wait, which may have been complete for a long time. */
   readonly isWait: boolean
-  /** @param order null: there is nothing to store */
+  /** @param order null: it is stored already, or cannot be known */
   takeTurn(order: Order | null): void
 }
 
@@ -53,13 +53,15 @@ export class OrderedCall {
   readonly name: string
   readonly scope: Scope
   /** How many calls had ended when it began. */
-  readonly began: number
+  began: number
   /** How many calls had ended once it had. */
   ended = Number.POSITIVE_INFINITY
   phase: Phase = 'ended'
   /** What the worker has last told as `previous`. */
   previous = ''
   rank = 0
+  /** No other call was open when it had its turn. */
+  wasAlone = false
   completion: Completion | null = null
   /** Sends its answer, once that is known. */
   send: (() => void) | null = null
@@ -70,6 +72,9 @@ export class OrderedCall {
     this.began = began
   }
 }
+
+/** The node does not know the scope of a call that a library has answered from its recap. */
+const RECAPPED: Scope = { last: null, openCount: 0 }
 
 function byRankAndTime(a: OrderedCall, b: OrderedCall): number {
   const [first, second] = [a.completion as Completion, b.completion as Completion]
@@ -137,6 +142,25 @@ export class CallOrder {
   noteRead(isFound: boolean, storedCount: number | null): void {
     if (isFound) this.#foundCount += 1
     if (this.#storedCount < 0) this.#storedCount = storedCount ?? -1
+  }
+
+  /** The library has ended a recorded call by itself (recap.ts). Open calls learn of it from their `previous`. */
+  noteRecapped(name: string, rank: number, wasAlone: boolean): void {
+    const call = new OrderedCall(name, RECAPPED, this.#endedCount)
+    this.#calls.set(name, call)
+    this.#foundCount += 1
+    this.#endedCount += 1
+    this.#hasReplayed ||= !wasAlone
+    call.ended = this.#endedCount
+    call.rank = rank
+    for (const scope of this.#scopes.values()) scope.last = null
+  }
+
+  /** A library holds requests back during its recap, so `call` may have begun long before the node has heard of it. */
+  notePrevious(call: OrderedCall, previous: string): void {
+    const before = this.#calls.get(previous)
+    call.previous = previous
+    if (before?.scope === RECAPPED) call.began = Math.min(call.began, before.began)
   }
 
   /** Lets `call` wait for its turn. `advance` must follow. */
@@ -215,19 +239,25 @@ export class CallOrder {
     this.#due.push(call)
     call.completion = null
     call.rank = order.rank
+    call.wasAlone = isAlone
     scope.last = call
     this.#stopTimer?.()
     this.#stopTimer = null
-    completion.takeTurn(known !== null || isAlone ? null : order)
+    completion.takeTurn(known !== null ? null : isAlone ? ALONE : order)
   }
 
   #orderOf(call: OrderedCall): Order {
     const { last } = call.scope
     const isBeside = last !== null && last !== call && last.ended > call.began
-    return this.orderAfter(isBeside ? last.name : call.previous)
+    return this.#orderAfter(isBeside ? last.name : call.previous)
   }
 
-  orderAfter(after: string): Order {
+  /** The order to store with the error of the call `name`, which has ended. */
+  orderOfCaught(name: string, previous: string): Order {
+    return previous === '' && this.#calls.get(name)?.wasAlone ? ALONE : this.#orderAfter(previous)
+  }
+
+  #orderAfter(after: string): Order {
     if (after === '') return UNORDERED
     return { after, rank: Math.min(RANK_MAX, (this.#calls.get(after)?.rank ?? UNKNOWN_RANK) + 1) }
   }

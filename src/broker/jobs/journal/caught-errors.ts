@@ -90,7 +90,7 @@ export function storeErrors(
     const { branches, errors } = attempt.cells ?? {}
     for (const { name, error, previous } of caught) {
       if (error.length > 0 && errors && errors.size < CELLS_MAX) errors.set(name, false)
-      store('caught', name, branches?.order.orderAfter(previous) ?? UNORDERED, error)
+      store('caught', name, branches?.order.orderOfCaught(name, previous) ?? UNORDERED, error)
     }
     for (const name of outlasted) store('outlasted', name, UNORDERED, NO_BYTES)
     for (const name of rethrown) store('rethrown', name, UNORDERED, NO_BYTES)

@@ -5,7 +5,7 @@ import { STEP_ERRORS_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { fail, type Reply } from '../../../machine/replies/reply.ts'
-import type { Order } from '../../../machine/stream/journal/cell.ts'
+import { ALONE, type Order } from '../../../machine/stream/journal/cell.ts'
 import type { CellKind, Ending } from '../../../machine/stream/journal/format.ts'
 import { isTransient, reasonOf, type Word } from '../commands.ts'
 import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
@@ -29,6 +29,7 @@ import type { CellCommand, CellSender } from './cell-sender.ts'
 export const FULL_RETRY_MS: Ms = 250
 /** Approximate memory of a request, and of a child, beside its data. */
 const REQUEST_BYTES = 512
+const ALONE_WORD = endingWord(ALONE, NO_BYTES)
 
 /** Repeating the command would not help, but a later attempt of the job may succeed. */
 const PASSING_REASONS: readonly ErrorCode[] = [
@@ -143,7 +144,8 @@ export class CellCall implements CellCommand {
 
   /** Calls `next` when the function's result or error may end the call. It gets the order to store, if any. */
   afterFunction(next: (order: Order | null) => void): void {
-    const takeTurn = (order: Order | null): void => next(this.knowsEndings ? order : null)
+    const takeTurn = (order: Order | null): void =>
+      next(this.knowsEndings ? (order ?? UNORDERED) : null)
     const at = this.host.commands.ports.clock.now()
     if (this.#turn === null) next(null)
     else this.#turn.branches.complete(this.#turn.call, { order: null, at, isWait: false, takeTurn })
@@ -165,7 +167,8 @@ export class CellCall implements CellCommand {
       at: at ? numberIn(at) : this.host.commands.ports.clock.now(),
       isWait,
       takeTurn: order => {
-        if (order === null || !this.knowsEndings) next()
+        if (order === ALONE && this.knowsEndings) this.attempt.cells?.passed.push(this.name)
+        if (order === null || order === ALONE || !this.knowsEndings) next()
         else this.ask(endingWord(order, NO_BYTES), next, 'ordered')
       },
     })
@@ -187,7 +190,11 @@ export class CellCall implements CellCommand {
   }
 
   #send(): void {
-    this.#knownCount = (this.attempt.cells as CellUses).existingCount
+    const { attempt } = this
+    const { existingCount, passed } = attempt.cells as CellUses
+    for (const name of this.argument === null ? [] : passed.splice(0))
+      this.#sender.add({ attempt, name, kind: 'ordered', argument: ALONE_WORD, done: () => {} })
+    this.#knownCount = existingCount
     this.#sentAt = this.host.commands.ports.clock.monotonic()
     this.#sender.add(this)
   }

@@ -5,7 +5,7 @@
 // (branches.ts).
 // Once an attempt has come to all cells of its journal, further steps that follow at once need no read.
 
-import { JOURNAL_LEVEL, STEP_ERRORS_LEVEL } from '../../../base/level.ts'
+import { JOURNAL_LEVEL, RECAP_LEVEL, STEP_ERRORS_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail, type Reply } from '../../../machine/replies/reply.ts'
 import { WORKERS } from '../../../machine/stream/jobs/format.ts'
@@ -37,8 +37,11 @@ import {
   type LateBranch,
   passing,
   permanent,
+  type RecappedCell,
+  type RecapRequest,
 } from './cell-messages.ts'
 import { ChildrenCall, childrenFault, timeWord } from './children-call.ts'
+import { Recap } from './recap.ts'
 
 /** A lease counts as intact for this share of its length after the shard has confirmed it, but at most so long. */
 const FRESH_SHARE = 1 / 8
@@ -71,8 +74,35 @@ export class CellCalls {
     return this.#outcomeCount
   }
 
-  take(request: CellRequest): void {
+  take(request: CellRequest | RecapRequest): void {
     const held = this.#host.heldJob(request.token)
+    noteRecapped(held, request.recapped)
+    if (request.kind === 'recap') this.#recap(request, held)
+    else this.#takeCall(request, held)
+  }
+
+  #recap({ token, call, name }: RecapRequest, held: HeldJob | undefined): void {
+    const host = this.#host
+    const answer = (cells: RecappedCell[]): void =>
+      host.answer({ token, call, answer: { kind: 'recap', cells } })
+    const isServed =
+      host.open.group === WORKERS && host.commands.ports.directory.map().level >= RECAP_LEVEL
+    if (!held?.attempt.isLeased || !isServed) return answer([])
+    const uses = this.#usesOf(held.attempt)
+    uses.recap ??= new Recap(held)
+    const { recap } = uses
+    if (recap.isBusy) return
+    recap.isBusy = true
+    held.stream.cells.addRecap(end =>
+      recap.read(name, cells => {
+        recap.isBusy = false
+        answer(cells)
+        end()
+      }),
+    )
+  }
+
+  #takeCall(request: CellRequest, held: HeldJob | undefined): void {
     const isPlain = !hasErrors(request) && !held?.attempt.cells?.behindErrors.length
     if (isPlain || !held?.attempt.isLeased) this.#serve(request, held, null)
     else
@@ -101,6 +131,7 @@ export class CellCalls {
     const held = asksForRetry || hasErrors(outcome) ? this.#host.heldJob(token) : undefined
     if (!held?.attempt.isLeased || this.#host.open.group !== WORKERS) return false
     const uses = held.attempt.cells
+    noteRecapped(held, outcome.recapped)
     if (asksForRetry) warnOfKeptError(held, outcome)
     const errors = { ...outcome, outlasted: isFailure ? outlastedBy(uses, outcome) : [] }
     if (!hasErrors(errors)) return false
@@ -165,6 +196,8 @@ export class CellCalls {
       errors: new Map(),
       hasFailedStep: false,
       behindErrors: [],
+      passed: [],
+      recap: null,
     }
     return attempt.cells
   }
@@ -227,6 +260,11 @@ export class CellCalls {
   }
 }
 
+function noteRecapped(held: HeldJob | undefined, names: readonly string[] = []): void {
+  const uses = held?.attempt.cells
+  uses?.recap?.noteUsed(names, uses)
+}
+
 function timeFault(what: string, ms: Ms | undefined): ErrorReply | null {
   return rangeFault(what, Math.max(0, ms ?? 0), 0)
 }
@@ -274,7 +312,7 @@ function storeResult(call: CellCall, value: Buffer): void {
   const end = (items: readonly Reply[]): void =>
     call.end(textIn(items[0]) === 'stored' ? { kind: 'value', value } : answerOf(items))
   call.afterFunction(order =>
-    order?.after ? call.ask(endingWord(order, value), end, 'result') : call.ask(value, end),
+    order === null ? call.ask(value, end) : call.ask(endingWord(order, value), end, 'result'),
   )
 }
 

@@ -31,16 +31,22 @@ export type Errors = {
   readonly outlasted?: readonly string[]
 }
 
+/** The calls that a library has answered from its recap since it last told that. */
+export type Recapped = { readonly recapped?: readonly string[] }
+
 export type LateBranch = { readonly token: string; readonly cell: string; readonly afterMs: Ms }
 
 type Call = { readonly token: string; readonly call: number }
 
-export type CellRequest = Call & {
-  readonly name: string
-  readonly caught?: readonly CaughtError[]
-  readonly within?: readonly number[]
-  readonly previous?: string
-} & (
+export type RecapRequest = Call & Recapped & { readonly name: string; readonly kind: 'recap' }
+
+export type CellRequest = Call &
+  Recapped & {
+    readonly name: string
+    readonly caught?: readonly CaughtError[]
+    readonly within?: readonly number[]
+    readonly previous?: string
+  } & (
     | { readonly kind: 'step' }
     | { readonly kind: 'failed' }
     | { readonly kind: 'result'; readonly value: Uint8Array }
@@ -56,7 +62,16 @@ export type ChildResult = {
   readonly id: string
 }
 
+export type RecappedCell = {
+  readonly name: string
+  readonly kind: string
+  readonly after: string
+  readonly beside: boolean
+  readonly answer: Answer | null
+}
+
 export type Answer =
+  | { readonly kind: 'recap'; readonly cells: readonly RecappedCell[] }
   | { readonly kind: 'value' | 'thrown'; readonly value: Buffer }
   | { readonly kind: 'empty' | 'park' }
   | {
@@ -107,9 +122,15 @@ export function endingWord({ rank, after }: Order, value: Uint8Array): Buffer {
 /** The approximate size of an answer in a frame. */
 export function answerBytes(answer: Answer): number {
   if ('value' in answer) return PART_BYTES + answer.value.length
+  if (answer.kind === 'recap')
+    return answer.cells.reduce((sum, each) => sum + recappedBytes(each), PART_BYTES)
   if (answer.kind !== 'children') return PART_BYTES
   return answer.outcomes.reduce(
     (sum, { result, error }) => sum + PART_BYTES + result.length + error.length,
     0,
   )
+}
+
+function recappedBytes({ name, kind, after, answer }: RecappedCell): number {
+  return name.length + kind.length + after.length + answerBytes(answer ?? EMPTY)
 }

@@ -11,6 +11,8 @@ import type { QueueLink } from '../work/link.ts'
 /** Reads and writes each have so many commands in flight. */
 const COMMANDS_MAX = 4
 const CELLS_MAX = 256
+/** A recap has its own commands, and a reply to each may have more than a MiB. */
+const RECAPS_MAX = 8
 const BYTES_SOFT_MAX = 256 * 1024
 
 /** Without an argument it is a read. See machine/stream/journal/commands/cells.ts. */
@@ -31,6 +33,8 @@ export class CellSender {
   readonly #writes: Lane = { name: 'OPEN', waiting: [], inFlight: 0 }
   /** The batch of each lane that still takes cells. */
   readonly #open = new Map<Lane, { readonly cells: CellCommand[]; bytes: number }>()
+  readonly #recaps: ((end: () => void) => void)[] = []
+  #recapCount = 0
 
   constructor(link: QueueLink) {
     this.#link = link
@@ -48,6 +52,11 @@ export class CellSender {
     batch.bytes += cell.argument?.length ?? 0
   }
 
+  /** @param read is called once there is room for its replies */
+  addRecap(read: (end: () => void) => void): void {
+    this.#recaps.push(read)
+  }
+
   /** @param mayRead false: the worker does not take the answers that it has */
   flush(mayRead: boolean): void {
     for (const lane of mayRead ? [this.#writes, this.#reads] : [this.#writes])
@@ -57,6 +66,14 @@ export class CellSender {
         lane.inFlight += 1
         this.#send(lane, cells)
       }
+    while (mayRead && this.#recapCount < RECAPS_MAX && this.#recaps.length > 0) {
+      const { host } = this.#link
+      this.#recapCount += 1
+      this.#recaps.shift()?.(() => {
+        this.#recapCount -= 1
+        host.commands.soon(() => host.proceed())
+      })
+    }
   }
 
   #send(lane: Lane, cells: readonly CellCommand[]): void {

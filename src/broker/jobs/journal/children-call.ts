@@ -4,7 +4,6 @@
 // ended, it looks up those that have not reported. So it finishes what a crash has left undone, and finds lost ones.
 
 import { crc32 } from '@node-rs/crc32'
-import { ATTEMPT_REASONS } from '../../../base/attempt-reasons.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
@@ -19,21 +18,21 @@ import {
   MARK,
 } from '../../../machine/stream/journal/format.ts'
 import { hasHeldKey } from '../../../machine/stream/journal/held-keys.ts'
+import type { RecapOutcome } from '../../../machine/stream/journal/recap-format.ts'
 import { addJobs, BATCH_JOBS_MAX, jobFault, type NewJob } from '../adding.ts'
 import { type Done, type JobCommands, onSuccess, type Word } from '../commands.ts'
 import { Layout } from '../layout.ts'
 import { Locator } from '../locator.ts'
-import { bytesIn, itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
+import { bytesIn, itemsOf, numberIn, textIn } from '../replies.ts'
 import { countFault, nameFault } from '../settings.ts'
 import type { CellCall } from './cell-call.ts'
-import { type ChildResult, fatal, type NewChildren, permanent } from './cell-messages.ts'
+import { fatal, type NewChildren, permanent } from './cell-messages.ts'
 import { throughChildren } from './child-pages.ts'
+import { ChildResults } from './child-results.ts'
 
 const TOKEN_BYTES = 12
 /** Children are added in batches of about this size, so that other clients get their turns. */
 const BATCH_BYTES = 1024 * 1024
-/** The message of a failure names so many children. */
-const NAMED_FAILURES_MAX = 3
 const LOST = 'its queue no longer has it'
 
 const listChanged = fail(
@@ -279,8 +278,10 @@ export class ChildrenCall {
     this.#request = { ...this.#request, jobs: [] }
     if (cell.state === 'waiting') call.wait(() => this.#look())
     else if (!this.#isSame(cell)) call.end(fatal(listChanged))
-    else
-      call.inTurn(cell.items, () => call.host.whenDrained(() => this.#sendOutcomes(cell, 0, [], 0)))
+    else {
+      const results = new ChildResults(call.name, cell.token, cell.marks.length)
+      call.inTurn(cell.items, () => call.host.whenDrained(() => this.#sendOutcomes(results)))
+    }
     call.host.proceed()
   }
 
@@ -288,31 +289,17 @@ export class ChildrenCall {
     this.#call.ask(null, items => this.#conclude(cellIn(items)))
   }
 
-  /** @param named the first failures so far, as text */
-  #sendOutcomes(cell: OpenCell, first: number, named: string[], failedBefore: number): void {
+  #sendOutcomes(results: ChildResults): void {
     const call = this.#call
-    const { length } = cell.marks
-    const words = ['XJOB', 'OUTCOMES', call.link.key, call.attempt.entry, call.name, String(first)]
+    const first = String(results.next)
+    const words = ['XJOB', 'OUTCOMES', call.link.key, call.attempt.entry, call.name, first]
     this.#commands.persist(words, reply => {
       if (isError(reply)) return this.#fail(reply)
       if (reply.kind !== 'array') return call.refused(reply)
-      const outcomes = outcomesIn(reply, cell.token, first)
-      let failed = failedBefore
-      for (const [i, { state, error }] of outcomes.entries()) {
-        if (state === 'done') continue
-        failed += 1
-        // A handler's own error could be `timeout`, but hardly `lease`.
-        const why = error === 'lease' ? ATTEMPT_REASONS.get(error) : error
-        if (named.length < NAMED_FAILURES_MAX) named.push(`child ${first + i} (${state}): ${why}`)
-      }
-      const next = first + outcomes.length
-      const more = next < length
-      const summary = `${failed} of the ${length} children of '${call.name}' failed: ${named.join('; ')}`
-      const failure = more || failed === 0 ? '' : summary
-      const part = { kind: 'children', first, outcomes, more, failure } as const
-      if (more) {
+      const part = results.partOf(outcomesIn(reply))
+      if (part.more) {
         call.tell(part)
-        call.host.whenDrained(() => this.#sendOutcomes(cell, next, named, failed))
+        call.host.whenDrained(() => this.#sendOutcomes(results))
       } else {
         call.end(part)
         call.host.proceed()
@@ -321,13 +308,10 @@ export class ChildrenCall {
   }
 }
 
-function outcomesIn(reply: Reply, token: string, first: number): ChildResult[] {
+function outcomesIn(reply: Reply): RecapOutcome[] {
   const items = itemsOf(reply)
-  return Array.from({ length: items.length / 2 }, (_, i) => {
-    const [state, text] = [textIn(items[2 * i]) as ChildState, bytesIn(items[2 * i + 1])]
-    const id = childIdOf(token, first + i)
-    return state === 'done'
-      ? { state, id, result: text, error: '' }
-      : { state, id, result: NO_BYTES, error: text.toString() }
-  })
+  return Array.from({ length: items.length / 2 }, (_, i) => ({
+    state: textIn(items[2 * i]) as ChildState,
+    text: bytesIn(items[2 * i + 1]),
+  }))
 }

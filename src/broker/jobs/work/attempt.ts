@@ -11,6 +11,7 @@ import { PARTITIONS_MAX } from '../../../base/partitions.ts'
 import type { Ms } from '../../../base/types.ts'
 import type { Cancel } from '../../forwarding/port.ts'
 import type { Branches } from '../journal/branches.ts'
+import type { Recap } from '../journal/recap.ts'
 
 export type CancelReason = 'timeout' | 'removed' | 'lost'
 
@@ -86,6 +87,10 @@ export type CellUses = {
   hasFailedStep: boolean
   /** What waits until caught errors are stored, the first of which is being stored. */
   readonly behindErrors: (() => void)[]
+  /** The waits that have ended alone. The next write notes that, so that it costs no commit. */
+  readonly passed: string[]
+  /** Null: the library has asked for none. */
+  recap: Recap | null
 }
 
 export class Attempt {

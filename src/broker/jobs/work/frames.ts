@@ -23,6 +23,8 @@ import {
   type Errors,
   isName,
   type LateBranch,
+  type Recapped,
+  type RecapRequest,
 } from '../journal/cell-messages.ts'
 import type { EntryField } from '../replies.ts'
 import { countFault, levelFault, nameFault } from '../settings.ts'
@@ -50,6 +52,7 @@ export type WorkOpen = {
 }
 
 export type Outcome = Errors &
+  Recapped &
   (
     | { readonly kind: 'done'; readonly result: Uint8Array }
     | { readonly kind: 'doneWithoutResult'; readonly reason: string }
@@ -69,7 +72,7 @@ export type WorkerFrame = {
   readonly started?: readonly { readonly token: string; readonly elapsedMs: Ms }[]
   readonly outcomes?: readonly { readonly token: string; readonly outcome: Outcome }[]
   readonly done?: readonly TokenSeries[]
-  readonly cells?: readonly CellRequest[]
+  readonly cells?: readonly (CellRequest | RecapRequest)[]
   readonly late?: readonly LateBranch[]
   readonly drain?: boolean
 }
@@ -87,6 +90,7 @@ export type LeasedJob = {
   readonly fields: EntryField[]
   /** 0: the node expects no start. */
   readonly timeoutMs: Ms
+  readonly hasRecap: boolean
 }
 
 /** First attempts that have no `order` and no result. `token`, `entry` and `idempotencyKey` are patterns. */

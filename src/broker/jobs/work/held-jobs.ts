@@ -14,6 +14,7 @@ import { keyMakerOf, originOf } from '../../../machine/stream/jobs/origins.ts'
 import { latin1Of } from '../../../machine/stream/jobs/queue-settings.ts'
 import { compareIds, MIN_ID } from '../../../machine/stream/stream-id.ts'
 import type { JobCommands } from '../commands.ts'
+import { isWorthRecap } from '../journal/recap.ts'
 import { fieldsIn, NO_BYTES, tenantIn } from '../replies.ts'
 import { Attempt, type CancelReason, markOf, oldestFirst } from './attempt.ts'
 import type { NodeFrame, Outcome } from './frames.ts'
@@ -184,6 +185,7 @@ export class HeldJobs {
       keepResult,
       fields,
       timeoutMs: limitMs,
+      hasRecap: read.hasJournal && isWorthRecap(link, entry),
     })
     if (isLarge) this.#outbox.send()
     this.#hasSentLarge ||= isLarge

@@ -157,6 +157,8 @@ export interface JobOutcome {
    * has made them the cause of what it has thrown. The node forgets those errors, so the next attempt is a real retry.
    */
   rethrown: string[];
+  /** As in CellRequest, for the calls that no request has named. */
+  recapped: string[];
 }
 
 /** A frame from the node. Process its fields in this order. */
@@ -227,6 +229,8 @@ export interface LeasedJob {
   tenant: string;
   /** A text that no other job has, and that is the same in every attempt. In a series, replace its `*` as in `token`. */
   idempotencyKey: string;
+  /** The job has a long journal, so it pays to ask for its `recap`. Only a worker that `takes_step_errors` gets this. */
+  hasRecap: boolean;
 }
 
 /** Tells the worker to stop a handler. */
@@ -265,6 +269,12 @@ export interface CellRequest {
     | //
     /** Adds children once, and waits until all have ended. The answer is `children`. */
     { $case: "children"; value: NewChildren }
+    | //
+    /**
+     * Asks for the cells that earlier runs have passed, one request at a time. The answer is `recap`. The first request
+     * has no `name`. A later one names a cell whose answer is missing. It needs cluster version 17.
+     */
+    { $case: "recap"; value: boolean }
     | undefined;
   /**
    * With `step`, in place of a `result`: the function has thrown. The answer is `empty` once it is this call's turn, and
@@ -283,6 +293,8 @@ export interface CellRequest {
    * A node that has taken over the attempt learns the order of the calls from this.
    */
   previous: string;
+  /** The names of the calls that the worker has answered from its recap since its last request, in that order. */
+  recapped: string[];
 }
 
 /** An error of a step or of a set of children that the handler has gone on past. It needs cluster version 17. */
@@ -364,6 +376,9 @@ export interface CellAnswer {
     | //
     /** The step has thrown in an earlier run, and the handler gets that error again. This is its `CaughtError.error`. */
     { $case: "thrown"; value: Buffer }
+    | //
+    /** A page of the recap. It may be empty. */
+    { $case: "recap"; value: Recap }
     | undefined;
   /** With `error`: another attempt would fail too, so reject the job unless the handler catches the error. */
   permanent: boolean;
@@ -372,6 +387,29 @@ export interface CellAnswer {
    * the same error, and the attempt ends with it even if the handler catches it.
    */
   endsAttempt: boolean;
+}
+
+/** Cells that a worker may answer without asking (docs/reference/job-service.md#recaps). */
+export interface Recap {
+  /** The first page lists all of them, oldest first. A later one has only names and answers. */
+  cells: RecappedCell[];
+}
+
+/** A cell that a handler has passed in an earlier run. */
+export interface RecappedCell {
+  /** The cell's name. */
+  name: string;
+  /**
+   * What the call must be: `step`, `sleep`, `signal`, or `children COUNT DIGEST QUEUE`. The digest is the CRC-32, in
+   * decimal, over the length of each child's data in decimal and then that data.
+   */
+  kind: string;
+  /** The name of the cell whose call must end first, if any. */
+  after: string;
+  /** Other calls were open when it ended, so give other threads a moment to begin them. */
+  beside: boolean;
+  /** Its whole answer, without `token` and `call`. If unset, a later page may have it. */
+  answer: CellAnswer | undefined;
 }
 
 /** A part of the outcomes of one call's children, in the order of the request. */
@@ -1240,7 +1278,7 @@ export const JobProgress: MessageFns<JobProgress> = {
 };
 
 function createBaseJobOutcome(): JobOutcome {
-  return { token: "", outcome: undefined, failure: undefined, rethrown: [] };
+  return { token: "", outcome: undefined, failure: undefined, rethrown: [], recapped: [] };
 }
 
 export const JobOutcome: MessageFns<JobOutcome> = {
@@ -1273,6 +1311,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
     }
     for (const v of message.rethrown) {
       writer.uint32(74).string(v!);
+    }
+    for (const v of message.recapped) {
+      writer.uint32(82).string(v!);
     }
     return writer;
   },
@@ -1362,6 +1403,14 @@ export const JobOutcome: MessageFns<JobOutcome> = {
             message.rethrown.push(reader.string());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.recapped.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1394,6 +1443,7 @@ export const JobOutcome: MessageFns<JobOutcome> = {
         : undefined,
       failure: isSet(object.failure) ? JobFailure.fromJSON(object.failure) : undefined,
       rethrown: globalThis.Array.isArray(object?.rethrown) ? object.rethrown.map((e: any) => globalThis.String(e)) : [],
+      recapped: globalThis.Array.isArray(object?.recapped) ? object.recapped.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -1420,6 +1470,9 @@ export const JobOutcome: MessageFns<JobOutcome> = {
     }
     if (message.rethrown?.length) {
       obj.rethrown = message.rethrown;
+    }
+    if (message.recapped?.length) {
+      obj.recapped = message.recapped;
     }
     return obj;
   },
@@ -1472,6 +1525,7 @@ export const JobOutcome: MessageFns<JobOutcome> = {
       ? JobFailure.fromPartial(object.failure)
       : undefined;
     message.rethrown = object.rethrown?.map((e) => e) || [];
+    message.recapped = object.recapped?.map((e) => e) || [];
     return message;
   },
 };
@@ -1745,6 +1799,7 @@ function createBaseLeasedJob(): LeasedJob {
     first: 0,
     tenant: "",
     idempotencyKey: "",
+    hasRecap: false,
   };
 }
 
@@ -1788,6 +1843,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.idempotencyKey !== "") {
       writer.uint32(106).string(message.idempotencyKey);
+    }
+    if (message.hasRecap !== false) {
+      writer.uint32(112).bool(message.hasRecap);
     }
     return writer;
   },
@@ -1909,6 +1967,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.idempotencyKey = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.hasRecap = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1944,6 +2010,11 @@ export const LeasedJob: MessageFns<LeasedJob> = {
         : isSet(object.idempotency_key)
         ? globalThis.String(object.idempotency_key)
         : "",
+      hasRecap: isSet(object.hasRecap)
+        ? globalThis.Boolean(object.hasRecap)
+        : isSet(object.has_recap)
+        ? globalThis.Boolean(object.has_recap)
+        : false,
     };
   },
 
@@ -1988,6 +2059,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     if (message.idempotencyKey !== "") {
       obj.idempotencyKey = message.idempotencyKey;
     }
+    if (message.hasRecap !== false) {
+      obj.hasRecap = message.hasRecap;
+    }
     return obj;
   },
 
@@ -2013,6 +2087,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.first = object.first ?? 0;
     message.tenant = object.tenant ?? "";
     message.idempotencyKey = object.idempotencyKey ?? "";
+    message.hasRecap = object.hasRecap ?? false;
     return message;
   },
 };
@@ -2103,7 +2178,17 @@ export const JobCancellation: MessageFns<JobCancellation> = {
 };
 
 function createBaseCellRequest(): CellRequest {
-  return { token: "", call: 0, name: "", kind: undefined, failed: false, caught: [], within: [], previous: "" };
+  return {
+    token: "",
+    call: 0,
+    name: "",
+    kind: undefined,
+    failed: false,
+    caught: [],
+    within: [],
+    previous: "",
+    recapped: [],
+  };
 }
 
 export const CellRequest: MessageFns<CellRequest> = {
@@ -2133,6 +2218,9 @@ export const CellRequest: MessageFns<CellRequest> = {
       case "children":
         NewChildren.encode(message.kind.value, writer.uint32(66).fork()).join();
         break;
+      case "recap":
+        writer.uint32(104).bool(message.kind.value);
+        break;
     }
     if (message.failed !== false) {
       writer.uint32(72).bool(message.failed);
@@ -2149,6 +2237,9 @@ export const CellRequest: MessageFns<CellRequest> = {
     }
     if (message.previous !== "") {
       writer.uint32(98).string(message.previous);
+    }
+    for (const v of message.recapped) {
+      writer.uint32(114).string(v!);
     }
     return writer;
   },
@@ -2230,6 +2321,14 @@ export const CellRequest: MessageFns<CellRequest> = {
             message.kind = { $case: "children", value: NewChildren.decode(reader, reader.uint32()) };
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.kind = { $case: "recap", value: reader.bool() };
+            continue;
+          }
           case 9: {
             if (tag !== 72) {
               break;
@@ -2272,6 +2371,14 @@ export const CellRequest: MessageFns<CellRequest> = {
             message.previous = reader.string();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.recapped.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2299,11 +2406,14 @@ export const CellRequest: MessageFns<CellRequest> = {
         ? { $case: "signal", value: SignalWait.fromJSON(object.signal) }
         : isSet(object.children)
         ? { $case: "children", value: NewChildren.fromJSON(object.children) }
+        : isSet(object.recap)
+        ? { $case: "recap", value: globalThis.Boolean(object.recap) }
         : undefined,
       failed: isSet(object.failed) ? globalThis.Boolean(object.failed) : false,
       caught: globalThis.Array.isArray(object?.caught) ? object.caught.map((e: any) => CaughtError.fromJSON(e)) : [],
       within: globalThis.Array.isArray(object?.within) ? object.within.map((e: any) => globalThis.Number(e)) : [],
       previous: isSet(object.previous) ? globalThis.String(object.previous) : "",
+      recapped: globalThis.Array.isArray(object?.recapped) ? object.recapped.map((e: any) => globalThis.String(e)) : [],
     };
   },
 
@@ -2328,6 +2438,8 @@ export const CellRequest: MessageFns<CellRequest> = {
       obj.signal = SignalWait.toJSON(message.kind.value);
     } else if (message.kind?.$case === "children") {
       obj.children = NewChildren.toJSON(message.kind.value);
+    } else if (message.kind?.$case === "recap") {
+      obj.recap = message.kind.value;
     }
     if (message.failed !== false) {
       obj.failed = message.failed;
@@ -2340,6 +2452,9 @@ export const CellRequest: MessageFns<CellRequest> = {
     }
     if (message.previous !== "") {
       obj.previous = message.previous;
+    }
+    if (message.recapped?.length) {
+      obj.recapped = message.recapped;
     }
     return obj;
   },
@@ -2383,11 +2498,18 @@ export const CellRequest: MessageFns<CellRequest> = {
         }
         break;
       }
+      case "recap": {
+        if (object.kind?.value !== undefined && object.kind?.value !== null) {
+          message.kind = { $case: "recap", value: object.kind.value };
+        }
+        break;
+      }
     }
     message.failed = object.failed ?? false;
     message.caught = object.caught?.map((e) => CaughtError.fromPartial(e)) || [];
     message.within = object.within?.map((e) => e) || [];
     message.previous = object.previous ?? "";
+    message.recapped = object.recapped?.map((e) => e) || [];
     return message;
   },
 };
@@ -2833,6 +2955,9 @@ export const CellAnswer: MessageFns<CellAnswer> = {
       case "thrown":
         writer.uint32(74).bytes(message.answer.value);
         break;
+      case "recap":
+        Recap.encode(message.answer.value, writer.uint32(90).fork()).join();
+        break;
     }
     if (message.permanent !== false) {
       writer.uint32(64).bool(message.permanent);
@@ -2920,6 +3045,14 @@ export const CellAnswer: MessageFns<CellAnswer> = {
             message.answer = { $case: "thrown", value: Buffer.from(reader.bytes()) };
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.answer = { $case: "recap", value: Recap.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 8: {
             if (tag !== 64) {
               break;
@@ -2964,6 +3097,8 @@ export const CellAnswer: MessageFns<CellAnswer> = {
         ? { $case: "error", value: Error.fromJSON(object.error) }
         : isSet(object.thrown)
         ? { $case: "thrown", value: Buffer.from(bytesFromBase64(object.thrown)) }
+        : isSet(object.recap)
+        ? { $case: "recap", value: Recap.fromJSON(object.recap) }
         : undefined,
       permanent: isSet(object.permanent) ? globalThis.Boolean(object.permanent) : false,
       endsAttempt: isSet(object.endsAttempt)
@@ -2994,6 +3129,8 @@ export const CellAnswer: MessageFns<CellAnswer> = {
       obj.error = Error.toJSON(message.answer.value);
     } else if (message.answer?.$case === "thrown") {
       obj.thrown = base64FromBytes(message.answer.value);
+    } else if (message.answer?.$case === "recap") {
+      obj.recap = Recap.toJSON(message.answer.value);
     }
     if (message.permanent !== false) {
       obj.permanent = message.permanent;
@@ -3048,9 +3185,219 @@ export const CellAnswer: MessageFns<CellAnswer> = {
         }
         break;
       }
+      case "recap": {
+        if (object.answer?.value !== undefined && object.answer?.value !== null) {
+          message.answer = { $case: "recap", value: Recap.fromPartial(object.answer.value) };
+        }
+        break;
+      }
     }
     message.permanent = object.permanent ?? false;
     message.endsAttempt = object.endsAttempt ?? false;
+    return message;
+  },
+};
+
+function createBaseRecap(): Recap {
+  return { cells: [] };
+}
+
+export const Recap: MessageFns<Recap> = {
+  encode(message: Recap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.cells) {
+      RecappedCell.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Recap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cells.push(RecappedCell.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Recap {
+    return {
+      cells: globalThis.Array.isArray(object?.cells) ? object.cells.map((e: any) => RecappedCell.fromJSON(e)) : [],
+    };
+  },
+
+  toJSON(message: Recap): unknown {
+    const obj: any = {};
+    if (message.cells?.length) {
+      obj.cells = message.cells.map((e) => RecappedCell.toJSON(e));
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Recap>): Recap {
+    return Recap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Recap>): Recap {
+    const message = createBaseRecap();
+    message.cells = object.cells?.map((e) => RecappedCell.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRecappedCell(): RecappedCell {
+  return { name: "", kind: "", after: "", beside: false, answer: undefined };
+}
+
+export const RecappedCell: MessageFns<RecappedCell> = {
+  encode(message: RecappedCell, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.after !== "") {
+      writer.uint32(26).string(message.after);
+    }
+    if (message.beside !== false) {
+      writer.uint32(32).bool(message.beside);
+    }
+    if (message.answer !== undefined) {
+      CellAnswer.encode(message.answer, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecappedCell {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecappedCell();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.beside = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.answer = CellAnswer.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): RecappedCell {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
+      after: isSet(object.after) ? globalThis.String(object.after) : "",
+      beside: isSet(object.beside) ? globalThis.Boolean(object.beside) : false,
+      answer: isSet(object.answer) ? CellAnswer.fromJSON(object.answer) : undefined,
+    };
+  },
+
+  toJSON(message: RecappedCell): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.kind !== "") {
+      obj.kind = message.kind;
+    }
+    if (message.after !== "") {
+      obj.after = message.after;
+    }
+    if (message.beside !== false) {
+      obj.beside = message.beside;
+    }
+    if (message.answer !== undefined) {
+      obj.answer = CellAnswer.toJSON(message.answer);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<RecappedCell>): RecappedCell {
+    return RecappedCell.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecappedCell>): RecappedCell {
+    const message = createBaseRecappedCell();
+    message.name = object.name ?? "";
+    message.kind = object.kind ?? "";
+    message.after = object.after ?? "";
+    message.beside = object.beside ?? false;
+    message.answer = (object.answer !== undefined && object.answer !== null)
+      ? CellAnswer.fromPartial(object.answer)
+      : undefined;
     return message;
   },
 };

@@ -125,6 +125,9 @@ xjob|park -8 1.0.0 write noscript no_multi, key 2 RW UPDATE, traits doesTasks
   O(N) where N is the number of cells, at most 1000.
 xjob|partitions 3 1.0.0 readonly noscript no_multi, key 2 RO
   Returns the number of a queue's partitions, and its stored settings.
+xjob|recap -7 1.0.0 readonly noscript no_multi, key 2 RO ACCESS, tips nondeterministic_output
+  Returns the steps and waits that a job's handler has passed, for its next run.
+  O(N) where N is the number of cells, at most 1000.
 xjob|remove -5 1.0.0 write noscript, key 2 RW DELETE, traits doesTasks
   Deletes a job or a schedule, and frees the job's id.
 xjob|report -9 1.0.0 write noscript no_multi, key 2 RW UPDATE

@@ -51,6 +51,13 @@ export type Order = {
   readonly after: string
 }
 
+/** Stands for the order of a call that has ended while no other was open. No real order has a rank without a name. */
+export const ALONE: Order = { rank: 1, after: '' }
+
+export function isAlone({ rank, after }: Order): boolean {
+  return rank > 0 && after === ''
+}
+
 /** Texts are latin1. */
 export type Cell = {
   readonly hash: number
@@ -68,6 +75,7 @@ export type Cell = {
   isCaught: boolean
   /** An attempt has failed since that error was caught. */
   isOutlasted: boolean
+  /** Null: no handler is known to have passed it, or its worker does not tell the order of calls. */
   order: Order | null
   /** How long its wait stands for a branch that has come too late before; 0: none has. */
   lingerMs: Ms

@@ -10,7 +10,7 @@
 //   late      another branch has made a call `rank` ms after this wait has parked the job; this needs no lease
 
 import type { Ms } from '../../../base/types.ts'
-import { type Cell, type Order, stateOf } from './cell.ts'
+import { type Cell, isAlone, type Order, stateOf } from './cell.ts'
 import { type Ending, NAME_BYTES_MAX } from './format.ts'
 import type { Journal } from './journal.ts'
 
@@ -46,7 +46,7 @@ export function isForgotten({ kind, endedAt }: Cell): boolean {
 export function endStep(journal: Journal, cell: Cell, given: GivenEnding, now: Ms): void {
   cell.record.result = given.value
   cell.endedAt = now
-  cell.order = given.order.after === '' ? null : given.order
+  cell.order = given.order
   cell.isCaught = given.word === 'caught'
   journal.row.hasErrors ||= cell.isCaught
 }
@@ -54,7 +54,8 @@ export function endStep(journal: Journal, cell: Cell, given: GivenEnding, now: M
 /** Takes an ending that brings no value. The caller writes the cell. @returns whether it has changed */
 export function amend(journal: Journal, cell: Cell, { word, order }: GivenEnding): boolean {
   if (word === 'ordered') {
-    if (cell.kind === 'step' || cell.endedAt === 0 || cell.order !== null) return false
+    const isNews = cell.order === null || (isAlone(cell.order) && !isAlone(order))
+    if (cell.kind === 'step' || cell.endedAt === 0 || !isNews) return false
     cell.order = order
   } else if (word === 'caught') {
     if (cell.isCaught || stateOf(cell) !== 'failed') return false

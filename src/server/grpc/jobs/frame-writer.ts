@@ -5,7 +5,7 @@ import type { Ms } from '../../../base/types.ts'
 import type { LeasedJob, LeasedSeries, NodeFrame } from '../../../broker/jobs/work/frames.ts'
 import { JobServiceWorkResponse } from '../../../gen/slotcast/v1/work.ts'
 import { packedBytesMax, writePackedFields } from '../packed-fields.ts'
-import { cellMessageOf } from './cell-messages.ts'
+import { writeAnswer } from './answer-writer.ts'
 import { durationOrNone } from './messages.ts'
 
 /** More than the tags, lengths and numbers of one message take. */
@@ -33,17 +33,14 @@ export function writeFrame(writer: ProtobufWriter, frame: NodeFrame): Buffer {
     if ('slice' in job) writeSeries(writer, job)
     else writeJob(writer, job)
   }
-  if (
-    ready ||
-    servesCells ||
-    cells.length + cancelled.length + warnings.length + partitions.length + pingMs > 0
-  ) {
+  for (const each of cells) writeAnswer(writer, each)
+  if (ready || servesCells || cancelled.length + warnings.length + partitions.length + pingMs > 0) {
     const rest = {
       ...frame,
       confirmed: [],
       confirmedSeries: [],
       jobs: [],
-      cells: cells.map(cellMessageOf),
+      cells: [],
       ping: durationOrNone(pingMs),
     }
     const bytes = JobServiceWorkResponse.encode(rest).finish()
@@ -83,6 +80,7 @@ function writeJob(writer: ProtobufWriter, job: LeasedJob): void {
   writer.bytes(5, data)
   writer.uint(6, job.delivery)
   writer.flag(7, job.keepResult)
+  writer.flag(14, job.hasRecap)
   for (const { name, value } of job.fields) {
     writer.reserve(TAGS_BYTES + name.length + value.length)
     const fieldAt = writer.open(8, name.length + value.length)

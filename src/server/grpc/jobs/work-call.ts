@@ -81,11 +81,12 @@ export class WorkCall implements ClientStream, SessionClient, WorkClient {
     }
     const outcomes = []
     let stacks = this.#stacksAllowed()
-    for (const { token, outcome, failure, rethrown } of frame.outcomes) {
+    for (const { token, outcome, failure, rethrown, recapped } of frame.outcomes) {
       if (outcome === undefined) return fail('ERR an outcome must say how the job has ended')
       if (failure !== undefined) stacks -= 1
       const given = outcomeOf(outcome, stacks < 0 ? undefined : failure)
-      outcomes.push({ token, outcome: rethrown.length === 0 ? given : { ...given, rethrown } })
+      const isPlain = rethrown.length + recapped.length === 0
+      outcomes.push({ token, outcome: isPlain ? given : { ...given, rethrown, recapped } })
     }
     const started = frame.started.map(({ token, elapsed }) => ({
       token,

@@ -111,6 +111,7 @@ export const CASES: Readonly<Record<string, readonly Ask[]>> = {
   'xjob|park': [(i, size) => ['XJOB', 'PARK', 'q', 'c', id(i, size), '1', '1', 'a']],
   'xjob|fill': [(i, size) => ['XJOB', 'FILL', 'q', 'c', id(i, size), '1', 'a', '0', 'done', '']],
   'xjob|seal': [(i, size) => ['XJOB', 'SEAL', 'q', 'c', id(i, size), '1', 'a']],
+  'xjob|recap': [(i, size) => ['XJOB', 'RECAP', 'q', 'c', id(i, size), '1', '0']],
   'xjob|outcomes': [(i, size) => ['XJOB', 'OUTCOMES', 'q', id(i, size), 'a', '0']],
   'xjob|report': [() => ['XJOB', 'REPORT', 'q', 'q', '1-0.1', '1', 'a:0', 'done', '']],
   'xjob|children': [() => ['XJOB', 'CHILDREN', 'q', 'LOOK', 'a', '', '000', '0']],

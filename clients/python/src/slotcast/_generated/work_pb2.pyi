@@ -95,7 +95,7 @@ class JobProgress(_message.Message):
     def __init__(self, token: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
 
 class JobOutcome(_message.Message):
-    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "parked", "failure", "rethrown")
+    __slots__ = ("token", "done", "done_without_result", "failed", "rejected", "released", "parked", "failure", "rethrown", "recapped")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     DONE_FIELD_NUMBER: _ClassVar[int]
     DONE_WITHOUT_RESULT_FIELD_NUMBER: _ClassVar[int]
@@ -105,6 +105,7 @@ class JobOutcome(_message.Message):
     PARKED_FIELD_NUMBER: _ClassVar[int]
     FAILURE_FIELD_NUMBER: _ClassVar[int]
     RETHROWN_FIELD_NUMBER: _ClassVar[int]
+    RECAPPED_FIELD_NUMBER: _ClassVar[int]
     token: str
     done: bytes
     done_without_result: str
@@ -114,7 +115,8 @@ class JobOutcome(_message.Message):
     parked: ParkedJob
     failure: _job_pb2.JobFailure
     rethrown: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ..., rethrown: _Optional[_Iterable[str]] = ...) -> None: ...
+    recapped: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, token: _Optional[str] = ..., done: _Optional[bytes] = ..., done_without_result: _Optional[str] = ..., failed: _Optional[str] = ..., rejected: _Optional[str] = ..., released: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., parked: _Optional[_Union[ParkedJob, _Mapping]] = ..., failure: _Optional[_Union[_job_pb2.JobFailure, _Mapping]] = ..., rethrown: _Optional[_Iterable[str]] = ..., recapped: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class JobServiceWorkResponse(_message.Message):
     __slots__ = ("confirmed", "cancelled", "jobs", "ping", "ready", "warnings", "partitions", "confirmed_series", "cells", "serves_cells")
@@ -141,7 +143,7 @@ class JobServiceWorkResponse(_message.Message):
     def __init__(self, confirmed: _Optional[_Iterable[str]] = ..., cancelled: _Optional[_Iterable[_Union[JobCancellation, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[LeasedJob, _Mapping]]] = ..., ping: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., ready: _Optional[bool] = ..., warnings: _Optional[_Iterable[str]] = ..., partitions: _Optional[_Iterable[int]] = ..., confirmed_series: _Optional[_Iterable[_Union[TokenSeries, _Mapping]]] = ..., cells: _Optional[_Iterable[_Union[CellAnswer, _Mapping]]] = ..., serves_cells: _Optional[bool] = ...) -> None: ...
 
 class LeasedJob(_message.Message):
-    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant", "idempotency_key")
+    __slots__ = ("token", "queue", "entry", "id", "data", "delivery", "keep_result", "fields", "timeout", "series", "first", "tenant", "idempotency_key", "has_recap")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ENTRY_FIELD_NUMBER: _ClassVar[int]
@@ -155,6 +157,7 @@ class LeasedJob(_message.Message):
     FIRST_FIELD_NUMBER: _ClassVar[int]
     TENANT_FIELD_NUMBER: _ClassVar[int]
     IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
+    HAS_RECAP_FIELD_NUMBER: _ClassVar[int]
     token: str
     queue: str
     entry: str
@@ -168,7 +171,8 @@ class LeasedJob(_message.Message):
     first: int
     tenant: str
     idempotency_key: str
-    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: _Optional[bool] = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ..., idempotency_key: _Optional[str] = ...) -> None: ...
+    has_recap: bool
+    def __init__(self, token: _Optional[str] = ..., queue: _Optional[str] = ..., entry: _Optional[str] = ..., id: _Optional[str] = ..., data: _Optional[bytes] = ..., delivery: _Optional[int] = ..., keep_result: _Optional[bool] = ..., fields: _Optional[_Iterable[_Union[_stream_pb2.Field, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., series: _Optional[_Union[_stream_pb2.PackedFields, _Mapping]] = ..., first: _Optional[int] = ..., tenant: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., has_recap: _Optional[bool] = ...) -> None: ...
 
 class JobCancellation(_message.Message):
     __slots__ = ("token", "reason")
@@ -179,7 +183,7 @@ class JobCancellation(_message.Message):
     def __init__(self, token: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class CellRequest(_message.Message):
-    __slots__ = ("token", "call", "name", "step", "result", "sleep", "signal", "children", "failed", "caught", "within", "previous")
+    __slots__ = ("token", "call", "name", "step", "result", "sleep", "signal", "children", "recap", "failed", "caught", "within", "previous", "recapped")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     CALL_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
@@ -188,10 +192,12 @@ class CellRequest(_message.Message):
     SLEEP_FIELD_NUMBER: _ClassVar[int]
     SIGNAL_FIELD_NUMBER: _ClassVar[int]
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
+    RECAP_FIELD_NUMBER: _ClassVar[int]
     FAILED_FIELD_NUMBER: _ClassVar[int]
     CAUGHT_FIELD_NUMBER: _ClassVar[int]
     WITHIN_FIELD_NUMBER: _ClassVar[int]
     PREVIOUS_FIELD_NUMBER: _ClassVar[int]
+    RECAPPED_FIELD_NUMBER: _ClassVar[int]
     token: str
     call: int
     name: str
@@ -200,11 +206,13 @@ class CellRequest(_message.Message):
     sleep: _duration_pb2.Duration
     signal: SignalWait
     children: NewChildren
+    recap: bool
     failed: bool
     caught: _containers.RepeatedCompositeFieldContainer[CaughtError]
     within: _containers.RepeatedScalarFieldContainer[int]
     previous: str
-    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: _Optional[bool] = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ..., failed: _Optional[bool] = ..., caught: _Optional[_Iterable[_Union[CaughtError, _Mapping]]] = ..., within: _Optional[_Iterable[int]] = ..., previous: _Optional[str] = ...) -> None: ...
+    recapped: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., name: _Optional[str] = ..., step: _Optional[bool] = ..., result: _Optional[bytes] = ..., sleep: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., signal: _Optional[_Union[SignalWait, _Mapping]] = ..., children: _Optional[_Union[NewChildren, _Mapping]] = ..., recap: _Optional[bool] = ..., failed: _Optional[bool] = ..., caught: _Optional[_Iterable[_Union[CaughtError, _Mapping]]] = ..., within: _Optional[_Iterable[int]] = ..., previous: _Optional[str] = ..., recapped: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class CaughtError(_message.Message):
     __slots__ = ("name", "error", "previous")
@@ -247,7 +255,7 @@ class NewChildren(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[_job_pb2.NewJob, _Mapping]]] = ..., timeout: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ..., partitions: _Optional[int] = ..., remember: _Optional[_Union[datetime.timedelta, _duration_pb2.Duration, _Mapping]] = ...) -> None: ...
 
 class CellAnswer(_message.Message):
-    __slots__ = ("token", "call", "value", "empty", "park", "children", "error", "thrown", "permanent", "ends_attempt")
+    __slots__ = ("token", "call", "value", "empty", "park", "children", "error", "thrown", "recap", "permanent", "ends_attempt")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
     CALL_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -256,6 +264,7 @@ class CellAnswer(_message.Message):
     CHILDREN_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     THROWN_FIELD_NUMBER: _ClassVar[int]
+    RECAP_FIELD_NUMBER: _ClassVar[int]
     PERMANENT_FIELD_NUMBER: _ClassVar[int]
     ENDS_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     token: str
@@ -266,9 +275,30 @@ class CellAnswer(_message.Message):
     children: ChildOutcomes
     error: _reply_pb2.Error
     thrown: bytes
+    recap: Recap
     permanent: bool
     ends_attempt: bool
-    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: _Optional[bool] = ..., park: _Optional[bool] = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., thrown: _Optional[bytes] = ..., permanent: _Optional[bool] = ..., ends_attempt: _Optional[bool] = ...) -> None: ...
+    def __init__(self, token: _Optional[str] = ..., call: _Optional[int] = ..., value: _Optional[bytes] = ..., empty: _Optional[bool] = ..., park: _Optional[bool] = ..., children: _Optional[_Union[ChildOutcomes, _Mapping]] = ..., error: _Optional[_Union[_reply_pb2.Error, _Mapping]] = ..., thrown: _Optional[bytes] = ..., recap: _Optional[_Union[Recap, _Mapping]] = ..., permanent: _Optional[bool] = ..., ends_attempt: _Optional[bool] = ...) -> None: ...
+
+class Recap(_message.Message):
+    __slots__ = ("cells",)
+    CELLS_FIELD_NUMBER: _ClassVar[int]
+    cells: _containers.RepeatedCompositeFieldContainer[RecappedCell]
+    def __init__(self, cells: _Optional[_Iterable[_Union[RecappedCell, _Mapping]]] = ...) -> None: ...
+
+class RecappedCell(_message.Message):
+    __slots__ = ("name", "kind", "after", "beside", "answer")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    BESIDE_FIELD_NUMBER: _ClassVar[int]
+    ANSWER_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    kind: str
+    after: str
+    beside: bool
+    answer: CellAnswer
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[str] = ..., after: _Optional[str] = ..., beside: _Optional[bool] = ..., answer: _Optional[_Union[CellAnswer, _Mapping]] = ...) -> None: ...
 
 class ChildOutcomes(_message.Message):
     __slots__ = ("first", "outcomes", "more", "failure")

@@ -41,6 +41,7 @@ import { cellCommands } from '../../journal/commands/cells.ts'
 import { childrenCommand } from '../../journal/commands/child-jobs.ts'
 import { parseCellName } from '../../journal/commands/leased.ts'
 import { outcomeCommands } from '../../journal/commands/outcomes.ts'
+import { recapCommand } from '../../journal/commands/recap.ts'
 import { sendingCommands } from '../../journal/commands/sending.ts'
 import { cellsCommand, journalFields } from '../../journal/commands/showing.ts'
 import { valueFault } from '../../journal/errors.ts'
@@ -542,6 +543,7 @@ export const xjob = container(
     shorten,
     signal,
     cellsCommand,
+    recapCommand,
     childrenCommand,
     ...cellCommands,
     ...outcomeCommands,

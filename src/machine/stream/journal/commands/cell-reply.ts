@@ -18,7 +18,7 @@ import { nameReply } from '../../commands/group-lookup.ts'
 import type { EntryFields } from '../../delivery/notes.ts'
 import { jobIdOf } from '../../jobs/format.ts'
 import { formatId, type StreamId } from '../../stream-id.ts'
-import { type Cell, type CellState, stateOf } from '../cell.ts'
+import { type Cell, type CellState, isAlone, stateOf } from '../cell.ts'
 import { keysHeldBy } from '../held-keys.ts'
 import type { Journal } from '../journal.ts'
 import { linkText } from '../parent-link.ts'
@@ -75,7 +75,7 @@ export function withOrder(reply: Reply, { row }: Journal, cell: Cell, level: Lev
     lingerMs,
   ]
   const items: Reply[] = numbers.map(each => integer(each))
-  if (order !== null) items.push(integer(order.rank), nameReply(order.after))
+  if (order !== null && !isAlone(order)) items.push(integer(order.rank), nameReply(order.after))
   return array([...reply.items, array(items)])
 }
 

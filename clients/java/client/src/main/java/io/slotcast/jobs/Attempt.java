@@ -118,6 +118,10 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     return filled(job.getToken());
   }
 
+  boolean hasRecap() {
+    return job.getHasRecap();
+  }
+
   private String filled(String text) {
     return series == null ? text : LeasedSeries.fill(text, job.getFirst() + index);
   }
@@ -398,7 +402,7 @@ final class Attempt<T> implements Job<T>, Handover.Attempt {
     if (verdict != null && !StepErrors.search(error, each -> each == Thrown.unwrap(verdict))) error = verdict;
     if (error == null) return done(result);
     JobOutcome outcome = outcomeOf(Thrown.unwrap(error));
-    return journal == null ? outcome : outcome.toBuilder().addAllRethrown(journal.rethrown()).build();
+    return journal == null ? outcome : journal.withErrors(outcome);
   }
 
   private @Nullable Object handle() throws Exception {

@@ -26,7 +26,9 @@ final class CellQuestions {
   static final class Question {
     /** The answer is null if the job is cancelled. */
     final CompletableFuture<@Nullable CellAnswer> answer = new CompletableFuture<>();
-    final CellRequest request;
+    /** A recap adds to it before the worker gets the question. */
+    CellRequest request;
+    final long madeNanos = System.nanoTime();
     /** It may change until the request is sent, and before each repetition. */
     private final Supplier<String> previous;
     private final long askedAt = Cluster.now();

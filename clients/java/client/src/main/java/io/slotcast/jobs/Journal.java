@@ -29,7 +29,7 @@ final class Journal {
   /** A node breaks the call at a frame of 32 MiB. It words the errors of all smaller requests itself. */
   static final int REQUEST_BYTES_MAX = 31 << 20;
   /** The answer to a wait that the handler no longer wants. */
-  private static final CellAnswer DROPPED = CellAnswer.newBuilder().build();
+  static final CellAnswer DROPPED = CellAnswer.newBuilder().build();
   /** Code that has outlasted a wait gets more time than a late call, since it may be slower in the next run. */
   private static final Duration OUTLASTING_MARGIN = Duration.ofSeconds(1);
 
@@ -39,6 +39,8 @@ final class Journal {
   /** The step whose function runs in this thread, or has started it. */
   private final ThreadLocal<@Nullable CellCall> enclosing = new InheritableThreadLocal<>();
   private final CallOrder order;
+  /** Null if the job has none. */
+  private final @Nullable Recap recap;
 
   // The journal's own lock guards these fields.
   private final StepErrors errors = new StepErrors();
@@ -66,6 +68,7 @@ final class Journal {
     this.host = host;
     this.json = json;
     order = new CallOrder(this, attempt::threads);
+    recap = attempt.hasRecap() ? new Recap(this, attempt.token(), question -> host.ask(attempt, question)) : null;
   }
 
   /** What one call of the handler does. */
@@ -265,10 +268,11 @@ final class Journal {
       if (request.getCaughtCount() > 0) errors.leave(null);
       question = new CellQuestions.Question(request, () -> order.previousOf(call));
       call.question = question;
-      // The worker's thread runs this, in the order of the answers.
+      // This runs in the order of the answers.
       taken = question.answer.thenApply(answer -> take(call, request, answer));
     }
-    host.ask(attempt, question);
+    if (recap == null || attempt.isCancelled()) host.ask(attempt, question);
+    else recap.ask(question);
     if (builder.hasSleep() || builder.hasSignal()) dropAtInterrupt(question, taken);
     // An interrupt must not drop a step's result. A cancellation ends this wait by the answer null.
     CellAnswer answer = taken.join();
@@ -402,7 +406,9 @@ final class Journal {
     return outcome.build();
   }
 
-  synchronized List<String> rethrown() {
-    return errors.rethrown(thrown);
+  /** Adds what the node needs to know of the errors of steps when an attempt has failed. */
+  synchronized JobOutcome withErrors(JobOutcome outcome) {
+    var complete = outcome.toBuilder().addAllRethrown(errors.rethrown(thrown));
+    return (recap == null ? complete : complete.addAllRecapped(recap.takeUsed())).build();
   }
 }

@@ -1,0 +1,163 @@
+// Hands a library the cells that its handler has passed in earlier runs, and learns which of them it has used.
+//
+// The first page lists the cells, and has the short answers. The library asks for the others when it comes to them.
+
+import { RECAP_LEVEL } from '../../../base/level.ts'
+import type { Reply } from '../../../machine/replies/reply.ts'
+import { parseId } from '../../../machine/stream/id-text.ts'
+import { CELLS_MAX } from '../../../machine/stream/journal/format.ts'
+import { inQueue } from '../../../machine/stream/journal/journals.ts'
+import {
+  RECAP_PAGE_BYTES,
+  type RecapCell,
+  readRecapCells,
+} from '../../../machine/stream/journal/recap-format.ts'
+import { Stream } from '../../../machine/stream/stream.ts'
+import { bytesIn, itemsOf, numberIn } from '../replies.ts'
+import type { CellUse, CellUses } from '../work/attempt.ts'
+import type { QueueLink } from '../work/link.ts'
+import type { HeldJob } from './cell-call.ts'
+import { type Answer, EMPTY, type RecappedCell } from './cell-messages.ts'
+import { ChildResults } from './child-results.ts'
+
+/** A shorter journal is cheaper to read cell by cell, since those reads share their commands with other jobs. */
+const CELLS_MIN = 8
+/** A library gets no answers ahead of their calls while it has so many bytes of unused ones. */
+const UNUSED_BYTES_MAX = 4 * RECAP_PAGE_BYTES
+
+/** No request has this number, so a second use of the name is refused. */
+const RECAPPED: CellUse = { call: -1, isResult: false, isOpen: false, exists: true }
+
+/** Whether the worker should ask for a recap of a job that has a journal. This node's replica may lag, or be missing. */
+export function isWorthRecap({ host: { commands, open }, key }: QueueLink, entry: string): boolean {
+  const { ports, caller } = commands
+  if (open.takesStepErrors !== true || ports.directory.map().level < RECAP_LEVEL) return false
+  const value = ports.localValue(key.latin1Slice(), caller.database)
+  const id = parseId(commands.argvOf([entry]), 0)
+  const row = value instanceof Stream && id ? value.queue?.journals?.at(inQueue(id)) : null
+  return (row?.cellCount ?? CELLS_MIN) >= CELLS_MIN
+}
+
+/** Leaves out a cell whose order the node must judge: the cell before it is not passed, or has run again since. */
+function inOrder(cells: readonly RecapCell[]): readonly RecapCell[] {
+  if (cells.every(({ after }) => after === '')) return cells
+  const ranks = new Map<string, number>()
+  for (const { name, rank, after } of cells.toSorted((a, b) => a.rank - b.rank))
+    if (after === '' || (ranks.get(after) ?? rank) < rank) ranks.set(name, rank)
+  return cells.filter(({ name }) => ranks.has(name))
+}
+
+function answerOf({
+  name,
+  kind,
+  content,
+  children,
+  isCaught,
+  isTimedOut,
+}: RecapCell): Answer | null {
+  if (content === null) return null
+  if (Array.isArray(content))
+    return new ChildResults(name, children?.token ?? '', content.length).partOf(content)
+  if (kind === 'sleep' || isTimedOut) return EMPTY
+  return { kind: isCaught ? 'thrown' : 'value', value: content }
+}
+
+export class Recap {
+  /** A request is being served. A library has one at a time. */
+  isBusy = false
+  readonly #job: HeldJob
+  /** The cells that the library has not used, oldest first. */
+  readonly #unused = new Map<string, RecapCell>()
+  /** Those of them whose answers it has not got. */
+  readonly #unsent = new Set<RecapCell>()
+  #unusedBytes = 0
+
+  constructor(job: HeldJob) {
+    this.#job = job
+  }
+
+  /** @param name empty: the first page @param done gets no cells after any failure, and the library then asks */
+  read(name: string, done: (cells: RecappedCell[]) => void): void {
+    if (name === '') this.#readList(0, [], done)
+    else this.#readAnswers(this.#namesFrom(name), done)
+  }
+
+  #ask(words: readonly string[], take: (cells: RecapCell[] | null, next: number) => void): void {
+    const { attempt, stream } = this.#job
+    const { key, host } = stream.link
+    const job = [key, host.open.worker, attempt.entry, attempt.delivery]
+    host.commands.persist(['XJOB', 'RECAP', ...job, ...words], (reply: Reply) => {
+      const [next, packed] = itemsOf(reply)
+      take(reply.kind === 'array' ? readRecapCells(bytesIn(packed)) : null, numberIn(next))
+    })
+  }
+
+  /** @param parts those before, each with its newest cell first */
+  #readList(cursor: number, parts: RecapCell[][], done: (cells: RecappedCell[]) => void): void {
+    this.#ask([String(cursor)], (cells, next) => {
+      if (cells === null) return done([])
+      parts.push(cells)
+      const all = parts.flat()
+      // Forged cells may form a circle.
+      if (all.length > CELLS_MAX || parts.length > CELLS_MAX) return done([])
+      if (next !== 0) return this.#readList(next, parts, done)
+      this.#unused.clear()
+      this.#unsent.clear()
+      this.#unusedBytes = 0
+      done(inOrder(all.reverse()).map(cell => this.#list(cell)))
+    })
+  }
+
+  #list(cell: RecapCell): RecappedCell {
+    const { name, kind, after, children, isAlone } = cell
+    const answer = answerOf(cell)
+    // The content is a part of the whole reply, which must not stay in memory.
+    cell.content = null
+    this.#unused.set(name, cell)
+    if (answer === null) this.#unsent.add(cell)
+    else this.#unusedBytes += cell.bytes
+    const asked = children ? `${kind} ${children.count} ${children.digest} ${children.queue}` : kind
+    return { name, kind: asked, after, beside: !isAlone, answer }
+  }
+
+  /** The cell `first`, and those after it that fit into a page. */
+  #namesFrom(first: string): string[] {
+    const names: string[] = []
+    let left = Math.min(RECAP_PAGE_BYTES, UNUSED_BYTES_MAX - this.#unusedBytes)
+    for (const { name, bytes } of this.#unsent) {
+      if (names.length === 0 && name !== first) continue
+      if (bytes > (names.length === 0 ? RECAP_PAGE_BYTES : left)) break
+      names.push(name)
+      left -= bytes
+    }
+    return names
+  }
+
+  #readAnswers(names: readonly string[], done: (cells: RecappedCell[]) => void): void {
+    if (names.length === 0) return done([])
+    this.#ask(['0', ...names], cells =>
+      done(
+        (cells ?? []).map(cell => {
+          const listed = this.#unused.get(cell.name)
+          if (listed && this.#unsent.delete(listed)) this.#unusedBytes += listed.bytes
+          return { name: cell.name, kind: '', after: '', beside: false, answer: answerOf(cell) }
+        }),
+      ),
+    )
+  }
+
+  /** Notes all that the node would know if it had answered these calls itself. */
+  noteUsed(names: readonly string[], uses: CellUses): void {
+    for (const name of names) {
+      const cell = this.#unused.get(name)
+      if (cell === undefined || uses.byName.has(name)) continue
+      this.#unused.delete(name)
+      if (!this.#unsent.delete(cell)) this.#unusedBytes -= cell.bytes
+      uses.byName.set(name, RECAPPED)
+      uses.existingCount += 1
+      if (cell.kind === 'step' && cell.isCaught) uses.errors.set(name, cell.isOutlasted)
+      uses.branches?.noteLinger(cell.lingerMs)
+      uses.branches?.order.noteRecapped(name, cell.rank, cell.isAlone)
+    }
+  }
+}
