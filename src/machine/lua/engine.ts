@@ -6,6 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { LEVELS, type Level, SERVER_ALIAS_LEVEL } from '../../base/level.ts'
+import type { Sliced } from '../../base/sliced.ts'
 import { type ErrorReply, fail, type Reply } from '../replies/reply.ts'
 import type { Image } from './image.ts'
 import { ImageCache } from './image-cache.ts'
@@ -47,14 +48,44 @@ export type ScriptOutcome = {
 /** Yields the bytes of Lua's memory at each pause. */
 export type PausingRun = Generator<number, ScriptOutcome, void>
 
-/** By port, and by whether they can pause. Patching takes up to 0.2 s, and a simulated cluster has many engines. */
-const modules = new Map<LuaPort, Map<boolean, Module>>()
+/** Patching the module that can pause takes 0.3 s. So an engine's first long run does it in slices, before it begins. */
+const BUILD_SLICES = 32
+const FUNCTIONS_A_SLICE = 64
+
+/** A module that is patched bit by bit. */
+class Build {
+  readonly #steps: Sliced<Uint8Array>
+  #module: Module | null = null
+
+  constructor(port: LuaPort, pauses: boolean) {
+    const bytes = port.readModule()
+    assert(
+      port.sha1(bytes) === MODULE_SHA1,
+      'wasmoon-lua5.1 is not the build that package.json names',
+    )
+    this.#steps = patched(bytes, pauses)
+  }
+
+  /** @returns null: more functions are left */
+  advance(functions: number): Module | null {
+    for (let left = functions; left > 0 && this.#module === null; left -= 1) {
+      const step = this.#steps.next()
+      if (step.done === true) this.#module = new wasm.Module(step.value)
+    }
+    return this.#module
+  }
+}
+
+/** By port, and by whether they can pause. A simulated cluster has many engines. */
+const builds = new Map<LuaPort, Map<boolean, Build>>()
 
 /** The interpreters of one module. An idle one is kept, unless it has grown: its memory cannot shrink. */
 class Interpreters {
   readonly #port: LuaPort
   readonly #pauses: boolean
   #idle: Interpreter | null = null
+  /** It does not depend on what other engines have built, or a seed of the simulator would not repeat its run. */
+  #slicesLeft = BUILD_SLICES
 
   constructor(port: LuaPort, pauses: boolean) {
     this.#port = port
@@ -62,7 +93,8 @@ class Interpreters {
   }
 
   take(): Interpreter {
-    const interpreter = this.#idle ?? new Interpreter(this.#module(), this.#port)
+    const interpreter =
+      this.#idle ?? new Interpreter(this.#build.advance(Infinity) as Module, this.#port)
     this.#idle = null
     return interpreter
   }
@@ -71,18 +103,17 @@ class Interpreters {
     if (interpreter.vm.bytes.length <= IDLE_MEMORY_BYTES_MAX) this.#idle = interpreter
   }
 
-  #module(): Module {
-    const ofPort = getOrMake(modules, this.#port, () => new Map())
-    return getOrMake(ofPort, this.#pauses, () => this.#load())
+  /** Does a slice of the work that the first `take` would do at once. @returns false: none is left */
+  prepare(): boolean {
+    if (this.#slicesLeft === 0) return false
+    this.#slicesLeft -= 1
+    this.#build.advance(FUNCTIONS_A_SLICE)
+    return true
   }
 
-  #load(): Module {
-    const bytes = this.#port.readModule()
-    assert(
-      this.#port.sha1(bytes) === MODULE_SHA1,
-      'wasmoon-lua5.1 is not the build that package.json names',
-    )
-    return new wasm.Module(patched(bytes, this.#pauses))
+  get #build(): Build {
+    const ofPort = getOrMake(builds, this.#port, () => new Map())
+    return getOrMake(ofPort, this.#pauses, () => new Build(this.#port, this.#pauses))
   }
 }
 
@@ -171,6 +202,7 @@ export class LuaEngine {
   *begin(script: Script, input: ScriptInput, host: ScriptHost, limits: RunLimits): PausingRun {
     const image = this.#imageOf(script)
     if ('kind' in image) return { reply: image, work: 0, isStopped: false }
+    while (this.#pausing.prepare()) yield 0
     const interpreter = this.#pausing.take()
     const { vm } = interpreter
     interpreter.prepare(image, script.sha, input, host)

@@ -3,6 +3,7 @@
 // A count of Lua's instructions would miss all that takes long inside one of them: the collector, the parser, the
 // matcher, long chains in a hash table. So every function and every loop of the module charges for itself.
 
+import type { Sliced } from '../../base/sliced.ts'
 import { ADDRESS, FUNCTION, INITIAL_PAGES, MATCH, PAGE_BYTES, TABLE } from './layout.ts'
 import { PATTERN_DEPTH_MAX, SCRIPT_MEMORY_BYTES } from './limits.ts'
 import { pausable } from './pausable.ts'
@@ -73,10 +74,12 @@ const ENTER_PATTERN = [
 const LEAVE_PATTERN = change(ADDRESS.patternDepth, OP.subtract, 1)
 
 /**
+ * Yields after each function.
+ *
  * @param original the build that layout.ts describes
  * @param pauses   whether a run may pause when its counter is spent. It counts the same work either way, and is slower
  */
-export function patched(original: Uint8Array, pauses = false): Uint8Array {
+export function* patched(original: Uint8Array, pauses: boolean): Sliced<Uint8Array> {
   const reader = new WasmReader(original, 0)
   const header = reader.header()
   const sections = reader.sections()
@@ -88,13 +91,15 @@ export function patched(original: Uint8Array, pauses = false): Uint8Array {
   sections.set(SECTION.memory, Uint8Array.from([1, HAS_MAXIMUM, ...pages]))
   const code = open(SECTION.code)
   const check = pauses ? ASK_IF_SPENT : STOP_IF_SPENT
-  const bodies = code.list(i =>
-    patchedBody(code.take(code.integer()), FUNCTION.first + i, parameters[i] as number, check),
-  )
+  const bodies = code.list(() => code.take(code.integer()))
+  for (const [i, body] of bodies.entries()) {
+    bodies[i] = patchedBody(body, FUNCTION.first + i, parameters[i] as number, check)
+    yield
+  }
   const count = Uint8Array.from(leb(bodies.length))
   sections.set(SECTION.code, Buffer.concat([count, ...bodies.map(sized)]))
   const module = moduleOf(header, sections)
-  return pauses ? pausable(module, [FUNCTION.onSpent, FUNCTION.protect]) : module
+  return pauses ? yield* pausable(module, [FUNCTION.onSpent, FUNCTION.protect]) : module
 }
 
 /** @param check follows the charge of each loop */

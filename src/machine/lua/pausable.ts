@@ -5,6 +5,7 @@
 // Each function restores its locals and jumps to that call, down to the import, which sets RUN again.
 
 import { assert } from '../../base/assert.ts'
+import type { Sliced } from '../../base/sliced.ts'
 import { type FlatBody, flattened, type Item, type Label } from './flat-body.ts'
 import {
   leb,
@@ -32,7 +33,7 @@ const MUTABLE_ZERO = [VALUE_TYPE.i32, 1, OP.i32Const, 0, OP.end]
 type Globals = { readonly mode: number; readonly frames: number }
 
 /** @param pausing the imports in which a pause may begin, or through which it may pass */
-export function pausable(module: Uint8Array, pausing: readonly number[]): Uint8Array {
+export function* pausable(module: Uint8Array, pausing: readonly number[]): Sliced<Uint8Array> {
   const reader = new WasmReader(module, 0)
   const header = reader.header()
   const sections = reader.sections()
@@ -53,25 +54,30 @@ export function pausable(module: Uint8Array, pausing: readonly number[]): Uint8A
   )
   const code = open(SECTION.code)
   const bodies = code.list(() => code.take(code.integer()))
-  const pauses = callersOf(pausing, bodies, imports.length)
+  const pauses = yield* callersOf(pausing, bodies, imports.length)
 
   const mode = append(SECTION.global, MUTABLE_ZERO, MUTABLE_ZERO)
   append(SECTION.memory, [0, ...leb(FRAME_PAGES)])
   append(SECTION.export, [MODE_EXPORT.length, ...Buffer.from(MODE_EXPORT), EXPORT_GLOBAL, mode])
-  const rewritten = bodies.map((body, i) => {
+  for (const [i, body] of bodies.entries()) {
     const index = imports.length + i
-    if (!pauses.has(index)) return body
+    if (!pauses.has(index)) continue
     const signature = signatures[index] as Signature
     const flat = flattened(body, signature, { types, signatures, pauses })
-    return new BodyWriter(flat, { mode, frames: mode + 1 }).write(signature)
-  })
-  const count = Uint8Array.from(leb(rewritten.length))
-  sections.set(SECTION.code, Buffer.concat([count, ...rewritten.map(sized)]))
+    bodies[i] = new BodyWriter(flat, { mode, frames: mode + 1 }).write(signature)
+    yield
+  }
+  const count = Uint8Array.from(leb(bodies.length))
+  sections.set(SECTION.code, Buffer.concat([count, ...bodies.map(sized)]))
   return moduleOf(header, sections)
 }
 
 /** `imports`, and all functions that may reach one of them. A call through the table may reach any function. */
-function callersOf(imports: readonly number[], bodies: Uint8Array[], first: number): Set<number> {
+function* callersOf(
+  imports: readonly number[],
+  bodies: Uint8Array[],
+  first: number,
+): Sliced<Set<number>> {
   const reaching = new Set(imports)
   const callers = new Map<number, number[]>()
   for (const [i, body] of bodies.entries()) {
@@ -82,6 +88,7 @@ function callersOf(imports: readonly number[], bodies: Uint8Array[], first: numb
       if (op === OP.callIndirect) reaching.add(first + i)
       if (op === OP.call) callers.set(operand, [...(callers.get(operand) ?? []), first + i])
     }
+    yield
   }
   for (const callee of reaching)
     for (const caller of callers.get(callee) ?? []) reaching.add(caller)

@@ -27,7 +27,7 @@ import { globWork } from '../glob.ts'
 import { parseSelect } from '../keys/commands/databases.ts'
 import { NO_SLOT } from '../keys/key-record.ts'
 import { keysOf } from '../keys-of.ts'
-import { REPLY_BYTES_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
+import { FIRST_TRY_WORK, REPLY_BYTES_MAX, RUN_WORK_MAX } from '../lua/limits.ts'
 import type { Meter, ScriptHost } from '../lua/port.ts'
 import { channelTooLong, commandTooLarge, keyTooLong, outOfMemory } from '../replies/refusals.ts'
 import {
@@ -140,6 +140,8 @@ export class ScriptCalls implements ScriptHost {
   writes = 0
   /** About the most memory that they have added. */
   addedBytes = 0
+  /** A first try is broken off at this many calls. */
+  callsMax = Number.POSITIVE_INFINITY
   #extensions = 0
   #commands = 0
   /** For the observer: also those that were refused. */
@@ -181,7 +183,15 @@ export class ScriptCalls implements ScriptHost {
     this.#readBytes = Math.max(READ_BYTES_MAX, (memory?.bytesMax ?? 0) / 2)
   }
 
+  get count(): number {
+    return this.#calls
+  }
+
   call(argv: Argv, meter: Meter): Reply {
+    if (this.#calls >= this.callsMax) {
+      meter.add(FIRST_TRY_WORK)
+      return notRun
+    }
     const command = findCallable(argv, this.#at.level)
     if (!(command instanceof ResolvedCommand))
       return this.#at.level >= REDIS_8_LEVEL && isOfFunctions(argv) ? notInScript : command

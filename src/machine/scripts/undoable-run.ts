@@ -48,6 +48,9 @@ type Marks = {
   readonly granted: number
 }
 
+/** A first try cannot pause, and commands take many times their work until they are compiled. No result depends on it. */
+const FIRST_TRY_CALLS = 4_000
+
 /** First tries never overlap, so all shards share it. */
 const sharedChecksum = new WriteChecksum()
 
@@ -106,6 +109,7 @@ export class UndoableRun {
     // An undo ends the copy of a moving slot.
     if (longRuns.isKnown(this.#name) || this.#isMoving) return null
     const calls = this.#begin()
+    calls.callsMax = FIRST_TRY_CALLS
     let outcome: ScriptOutcome | null = null
     try {
       outcome = engine.attempt(this.#script, this.#input, calls, this.#limits)
@@ -162,7 +166,7 @@ export class UndoableRun {
     const outcome = slice.value
     if (outcome.isStopped) yield* this.#undo()
     longRuns.end(this)
-    longRuns.note(this.#name, outcome.work > FIRST_TRY_WORK)
+    longRuns.note(this.#name, outcome.work > FIRST_TRY_WORK || calls.count > FIRST_TRY_CALLS)
     return outcome.isStopped ? stopped(outcome) : this.#commit(outcome, calls)
   }
 

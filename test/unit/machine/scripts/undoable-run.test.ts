@@ -197,6 +197,18 @@ test('a replica that knows a script as long gets the result and the digest of on
   }
 })
 
+test('a script of many commands pauses after at most 4,000, and has the effect of one run', () => {
+  const r = shard()
+  const outcomes = begin(
+    r,
+    wordsOf("for i = 1, 6000 do pcall(redis.call, 'INCR', 'a') end return 1"),
+  )
+  assert.equal(r.machine.resume(1_000), false)
+  assert.equal(r.heard.length, 4_000)
+  while (!r.machine.resume(1_000));
+  assert.deepEqual([outcomes.map(plain), r.run('GET', 'a')], [[1], '6000'])
+})
+
 test('while paused scripts hold much memory together, only the oldest goes on', () => {
   const [first, second] = [shard(), shard()]
   second.machine.scriptPorts = first.machine.scriptPorts
