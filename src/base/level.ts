@@ -114,6 +114,8 @@ export const GONE_ENTRIES_LEVEL: Level = 17
 export const KEPT_RESULTS_LEVEL: Level = 17
 /** From this level on a library gets the cells that its handler has passed (broker/jobs/journal/recap.ts). */
 export const RECAP_LEVEL: Level = 17
+/** From this level on a stall of a shard does not count against leases (base/stall.ts). */
+export const STALL_LEVEL: Level = 17
 
 /** The levels that this build knows. */
 export const LEVELS: LevelRange = { min: FIRST_LEVEL, max: LEVEL_FEATURES.length }

@@ -18,6 +18,7 @@
 import type { Argv } from '../base/argv.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Level } from '../base/level.ts'
+import type { Stall } from '../base/stall.ts'
 import type { Ms } from '../base/types.ts'
 import type { Wait } from '../base/wait.ts'
 import type { CommandTraits } from './commands/traits.ts'
@@ -82,6 +83,8 @@ export type ApplyContext = {
   readonly clusterLevel?: Level
   /** When the shard's leader began, Unix ms (delivery/election.ts). */
   readonly electedAt: Ms
+  /** The last stall of that leader, if any. */
+  readonly stall?: Stall | undefined
   /** Only the node that proposed the entry counts; null: this is another one. */
   readonly counters: DeliveryCounters | null
   /** False on followers, where the reply is discarded: commands skip its expensive parts. */

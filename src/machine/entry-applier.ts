@@ -14,6 +14,7 @@ import {
   OOM_RETRY_LEVEL,
   RECLAIM_LEVEL,
   REDIS_8_LEVEL,
+  STALL_LEVEL,
   UNDO_LEVEL,
 } from '../base/level.ts'
 import { readMoveStep } from '../base/move-steps.ts'
@@ -29,6 +30,7 @@ import {
   readProducerMark,
 } from '../base/payload.ts'
 import type { Pop } from '../base/pop.ts'
+import { readStall } from '../base/stall.ts'
 import { readTransaction, TRANSACTION_MARK, type Watched } from '../base/transaction.ts'
 import type { Index, Ms, Slot, Term } from '../base/types.ts'
 import { Wait } from '../base/wait.ts'
@@ -61,7 +63,7 @@ import {
 import type { Queries } from './queries.ts'
 import { RepeatParser } from './repeat-parser.ts'
 import { outOfMemory } from './replies/refusals.ts'
-import { fail, internalError, NULL, NULL_ARRAY, type Reply } from './replies/reply.ts'
+import { fail, internalError, NULL, NULL_ARRAY, OK, type Reply } from './replies/reply.ts'
 import { REPLY_BYTES_MAX, ReplyRoom } from './replies/reply-room.ts'
 import { flushScripts, loadScript, runScript } from './scripts/commands/scripts.ts'
 import { PausedScript } from './scripts/paused-script.ts'
@@ -149,6 +151,7 @@ export class EntryApplier implements TransactionSteps {
     now: 0,
     level: FIRST_LEVEL,
     electedAt: 0,
+    stall: undefined,
     counters: null,
     asked: false,
     prng: new Prng(),
@@ -234,7 +237,8 @@ export class EntryApplier implements TransactionSteps {
   elected(election: Election): void {
     this.election = election
     this.#at.electedAt = election.at
-    this.#queries.electedAt = election.at
+    this.#at.stall = election.stall
+    this.#queries.election = election
   }
 
   /** See `Machine.resume`. */
@@ -458,6 +462,13 @@ export class EntryApplier implements TransactionSteps {
     )
   }
 
+  /** Applies the news of a stall in `#argv`. @returns null: it is none */
+  #applyStall(): Reply | null {
+    const stall = this.#at.level >= STALL_LEVEL ? readStall(this.#argv) : null
+    if (stall !== null) this.elected({ ...this.election, stall })
+    return stall && OK
+  }
+
   /** Applies the step of a move in `#argv`. @returns null: it is none */
   #applyStep(): Reply | null {
     const step = readMoveStep(this.#argv)
@@ -495,6 +506,7 @@ export class EntryApplier implements TransactionSteps {
     if (isError(spec))
       return (
         this.#applyReclaimStep() ??
+        this.#applyStall() ??
         this.#whenWritten(() => this.#applyStep() ?? this.#applyLoadStep() ?? spec)
       )
     if (spec.apply === undefined) return this.#executeScript(spec, at)

@@ -9,6 +9,7 @@ import type { Keyspace } from './keys/keyspace.ts'
 import { Prng } from './prng.ts'
 import type { Reply } from './replies/reply.ts'
 import { ReplyRoom, replyTooLarge } from './replies/reply-room.ts'
+import type { Election } from './stream/delivery/election.ts'
 import { Unreadable } from './stream/extents/extent-table.ts'
 
 export class Queries {
@@ -20,6 +21,7 @@ export class Queries {
     level: LEVELS.max,
     clusterLevel: LEVELS.max,
     electedAt: 0,
+    stall: undefined,
     counters: null,
     asked: true,
     prng: this.#prng,
@@ -30,8 +32,9 @@ export class Queries {
     taking: this.#room,
   }
 
-  set electedAt(at: Ms) {
+  set election({ at, stall }: Election) {
     this.#at.electedAt = at
+    this.#at.stall = stall
   }
 
   /** Valid until the next call. */

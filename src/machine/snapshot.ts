@@ -111,14 +111,21 @@ function headOf(state: State): Frames {
   })
 }
 
-function electionOf({ term, at }: Election): Frames[] {
+function electionOf({ term, at, stall }: Election): Frames[] {
   if (term === 0) return []
   return [
     frame(ELECTION, writer => {
       writer.varint(term)
       writer.varint(at)
+      for (const ms of stall ? [stall.from, stall.until] : []) writer.varint(ms)
     }),
   ]
+}
+
+function readElection(reader: Reader): Election {
+  const election = { term: reader.count(), at: reader.count() }
+  if (reader.left === 0) return election
+  return { ...election, stall: { from: reader.count(), until: reader.count() } }
 }
 
 function scriptTimeOf({ shared: { scriptTime } }: Keyspace): Frames[] {
@@ -275,7 +282,7 @@ export class SnapshotBuilder {
     }
     this.#endKey()
     if (type === HEAD) this.#readHead(reader)
-    else if (type === ELECTION) this.#election = { term: reader.count(), at: reader.count() }
+    else if (type === ELECTION) this.#election = readElection(reader)
     else if (type === TIME) this.#keyspace.shared.scriptTime = reader.f64()
     else if (type === DATABASE) this.#readDatabase(reader)
     else if (type === REMOVED) this.#database.history.removals.readRecent(reader)

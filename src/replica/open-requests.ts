@@ -44,6 +44,7 @@ import { PopWindows } from './redelivery/pop-windows.ts'
 import { UnansweredPops } from './redelivery/unanswered-pops.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { SlotGate } from './slot-gate.ts'
+import { StallWatch } from './stall-watch.ts'
 
 /** A command that waits. */
 export type WaitingCommand = {
@@ -85,6 +86,8 @@ export class OpenRequests<R> {
   readonly #putBacks: PutBacks<R>
   readonly #leaderTasks: LeaderTasks<R>
   readonly #alarms: AlarmTimer<R> | null
+  /** Null: the machine has no leases. */
+  readonly #stalls: StallWatch | null
   readonly #deposed: DeposedLeader<R>
   #isStopped = false
   /** What all writes get while a full disk lets nothing commit. */
@@ -141,6 +144,7 @@ export class OpenRequests<R> {
             mustWait: () => isApplying() || machine.grants?.isFlooded() === true,
             onFired: (requester, commands) => this.#onAlarmsFired(requester, commands),
           })
+    this.#stalls = this.#alarms && new StallWatch(clock, raft, options.inDoubtAfter)
     this.#deposed = new DeposedLeader(
       clock,
       options.inDoubtAfter,
@@ -370,6 +374,7 @@ export class OpenRequests<R> {
 
   tick(): void {
     this.#leaderTasks.tick()
+    if (this.#leadership.isOurs) this.#stalls?.look()
   }
 
   /** Hands Raft what was taken since the last turn: first the writes, then one round for the reads. */
@@ -417,12 +422,15 @@ export class OpenRequests<R> {
       }
       // Raft refuses proposals of a leader during a transfer. The batch stays here until the transfer has failed,
       // or until its requesters are told who leads.
-      if (this.#raft.propose([sealed.payload]) !== null) return
+      const { payload } = sealed
+      if (!(this.#stalls?.propose(payload, this.#append) ?? this.#append([payload]))) return
       buffer.proposed()
       this.#proposals.add(this.#raft.lastIndex, this.#raft.term, sealed)
       if (this.#options.isTraced) reached(sealed, 'commit')
     }
   }
+
+  readonly #append = (payloads: Buffer[]): boolean => this.#raft.propose(payloads) === null
 
   /** Answers the reads whose index is confirmed and applied. @returns false: some are left for the next turn */
   serveReads(applied: Index): boolean {
@@ -507,6 +515,7 @@ export class OpenRequests<R> {
   leaderChanged(led: boolean, term: Term): void {
     const { isOurs, isKnown } = this.#leadership
     this.#delayedAcks?.end()
+    this.#stalls?.reset()
     this.#machine.screen?.reset()
     this.pops?.leaderChanged()
     this.queries.follower.leaderChanged(isKnown)

@@ -3,7 +3,7 @@
 //   WRITE    varint time, u32 state of the random numbers, signed room for what it takes, varint most entries of a
 //            stream block, u8 flags, from level 3 on: u8 level, varint time of the election; from level 7 on:
 //            varint time left for patterns, and if memory has a bound: varint rest of the grant;
-//            the command
+//            if the shard has stalled: varint x 2 (base/stall.ts); the command
 //   OUTCOME  producer, varint epoch, varint time, varint sequence, varint slot, the reply unless the command waits
 //
 // A write has all that its effect depends on, so equal values stay equal. The writes of a transaction are noted one by
@@ -35,6 +35,7 @@ const AGAIN = 2
 const LEVEL = 4
 const GRANT = 8
 const SHORT = 16
+const STALL = 32
 
 const scratch = new Argv()
 const prng = new Prng()
@@ -54,7 +55,13 @@ export function noteWrite(
   writer.varint(blockEntries)
   const hasLevel = at.level >= DELIVERY_LEVEL
   const grant = Number.isFinite(growth.bytes) ? GRANT | (growth.isShort ? SHORT : 0) : 0
-  writer.u8((at.blocks ? BLOCKS : 0) | (at.again ? AGAIN : 0) | (hasLevel ? LEVEL : 0) | grant)
+  writer.u8(
+    (at.blocks ? BLOCKS : 0) |
+      (at.again ? AGAIN : 0) |
+      (hasLevel ? LEVEL : 0) |
+      grant |
+      (at.stall ? STALL : 0),
+  )
   if (hasLevel) {
     writer.u8(at.level)
     writer.varint(at.electedAt)
@@ -62,6 +69,7 @@ export function noteWrite(
   if (at.level >= UNDO_LEVEL) writer.varint(Math.max(0, at.taking.matchLeft))
   if (grant !== 0) writer.varint(growth.bytes)
   if (at.level >= FAILURES_LEVEL) writer.varint(growth.extraBytes)
+  if (at.stall) for (const ms of [at.stall.from, at.stall.until]) writer.varint(ms)
   writer.raw(argv.buffer, argv.start, argv.end)
   endFrame(writer, from)
 }
@@ -79,6 +87,7 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
   const grant =
     (flags & GRANT) === 0 ? UNBOUNDED : { bytes: reader.count(), isShort: (flags & SHORT) !== 0 }
   const extraBytes = level >= FAILURES_LEVEL ? reader.count() : 0
+  const stall = flags & STALL ? { from: reader.count(), until: reader.count() } : undefined
   const end = parseMultibulk(scratch, frame, frame.length - reader.left, frame.length)
   assert(end === frame.length, 'a noted command is whole')
   const spec = machineTable.find(scratch)
@@ -91,6 +100,7 @@ export function repeatWrite(reader: Reader, frame: Buffer, keyspace: Keyspace): 
     now,
     level,
     electedAt,
+    stall,
     counters: null,
     asked: false,
     prng,

@@ -24,6 +24,7 @@ type Conditions = {
   readonly now: Ms
   readonly level: Level
   readonly electedAt: Ms
+  readonly stall: ApplyContext['stall']
   readonly blocks: boolean
   readonly again: boolean
   readonly kept: boolean
@@ -86,6 +87,7 @@ function conditionsOf(at: ApplyContext, { number, shared }: Keyspace): Condition
     now: at.now,
     level: at.level,
     electedAt: at.electedAt,
+    stall: at.stall,
     blocks: at.blocks,
     again: at.again,
     kept: at.kept,
@@ -105,6 +107,7 @@ function stillHold(last: Conditions, at: ApplyContext, { number, shared }: Keysp
     last.now === at.now &&
     last.level === at.level &&
     last.electedAt === at.electedAt &&
+    last.stall === at.stall &&
     last.blocks === at.blocks &&
     last.again === at.again &&
     last.kept === at.kept &&

@@ -122,7 +122,7 @@ function alarmCommand(name: string, run: (step: DeliveryStep, argv: Argv) => voi
       run(stepOn(state, key, stream, at), argv)
       state.wake(key)
       // A stream with more to do comes after the others that are due.
-      state.alarms.set(key, Math.max(at.now, alarmAt(stream, at.now, at.electedAt)))
+      state.alarms.set(key, Math.max(at.now, alarmAt(stream, at.now, at)))
       return OK
     },
   })

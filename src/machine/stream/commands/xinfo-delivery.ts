@@ -64,7 +64,7 @@ function groupSettings(
   key: string,
   stream: Stream,
   name: string,
-  { now, electedAt }: ApplyContext,
+  { now, electedAt, stall }: ApplyContext,
 ): Reply {
   const group = stream.groups.get(name)
   if (group === undefined) return noSuchGroup(key, name)
@@ -93,7 +93,7 @@ function groupSettings(
     held: integer(figures.held),
     dead: integer(figures.dead && ownLengthOf(state, key, dead?.type === 'stream' ? dead : null)),
     'oldest-ms': integer(oldestAgeOf({ stream, group }, now, stream.idAfter(group.lastId))),
-    'next-ms': timeReply(groupChangesAt(group, now, electedAt), now),
+    'next-ms': timeReply(groupChangesAt(group, now, { electedAt, stall }), now),
     paused: flag(pausedUntil > now),
     managed: flag(group.management !== null),
   })
@@ -112,14 +112,14 @@ type DeliveryState = {
 function pendingStateOf(
   group: Group,
   id: StreamId,
-  { now, electedAt }: ApplyContext,
+  { now, electedAt, stall }: ApplyContext,
 ): DeliveryState {
   const { management } = group
   const owner = group.ownerHere()
   const deliveries = group.pending.wide(PENDING_COUNT)
   if (owner !== null) {
     const since = group.timeHere()
-    const until = management === null ? FOR_EVER : leaseEnd(management, since, electedAt)
+    const until = management === null ? FOR_EVER : leaseEnd(management, since, { electedAt, stall })
     return { state: 'leased', consumer: owner.name, deliveries, since, until }
   }
   const since = management?.attempts.failing.of(id).at(-1)?.at ?? FOR_EVER

@@ -21,7 +21,7 @@ import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
 import { backlogNameOf } from '../tenants/names.ts'
 import { refillOf } from '../tenants/refill.ts'
-import type { Election } from './election.ts'
+import { type Election, outagesOf } from './election.ts'
 import type { Management } from './management.ts'
 import { numberOf, readNotes } from './notes.ts'
 import { type Calendar, TIME_MAX } from './recurrence.ts'
@@ -143,7 +143,7 @@ export class AlarmClock {
   }
 
   #fire(keyspace: Keyspace, key: string, pass: Pass): void {
-    const { election } = this.#machine
+    const outages = outagesOf(this.#machine.election)
     const { now, commands } = pass
     const stream = keyspace.peek(key)
     keyspace.alarms.set(key, now + LOST_MS)
@@ -170,13 +170,13 @@ export class AlarmClock {
     }
     this.#dropIds(keyspace, key, stream, pass)
     // If only an extent can tell, the command finds out.
-    const dueAt = stream.orElse(() => taskAt(stream, now, election.at), now)
+    const dueAt = stream.orElse(() => taskAt(stream, now, outages), now)
     if (dueAt <= now) {
       pass.due.push({ keyspace, key, stream })
       pass.isPunctual ||= now - dueAt <= BACKLOG_MS
     } else if (commands.length === known) {
       // The next pass does the work that this one had no room for.
-      const at = stream.orElse(() => alarmAt(stream, now, election.at), now)
+      const at = stream.orElse(() => alarmAt(stream, now, outages), now)
       keyspace.alarms.set(key, Math.max(now + 1, at))
       keyspace.shared.changeNumber += 1
       keyspace.wake(key)

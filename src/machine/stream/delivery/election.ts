@@ -3,6 +3,7 @@
 // It is replicated state from DELIVERY_LEVEL on: every replica sees the same term and time in an entry.
 
 import { limits } from '../../../base/limits.ts'
+import type { Stall } from '../../../base/stall.ts'
 import type { Ms, Term } from '../../../base/types.ts'
 
 export type Election = {
@@ -10,6 +11,19 @@ export type Election = {
   readonly term: Term
   /** Time of the first entry of that term, Unix ms. */
   readonly at: Ms
+  /** The last one of that term, if any. */
+  readonly stall?: Stall | undefined
+}
+
+/** The times in which nobody could renew a lease. */
+export type Outages = {
+  /** When the shard's leader began, Unix ms. */
+  readonly electedAt: Ms
+  readonly stall?: Stall | undefined
+}
+
+export function outagesOf({ at, stall }: Election): Outages {
+  return { electedAt: at, stall }
 }
 
 export const NO_ELECTION: Election = { term: 0, at: 0 }

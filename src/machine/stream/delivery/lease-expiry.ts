@@ -24,7 +24,7 @@ export function endLeases(step: DeliveryStep, managed: Managed, by: 'reader' | '
       restamp(group, future, at.now)
       continue
     }
-    const lease = firstLease(group, management, at.electedAt)
+    const lease = firstLease(group, management, at)
     if (lease === null || lease.endsAt > at.now) return
     const { id, endsAt } = lease
     group.pending.seek(id)

@@ -6,6 +6,7 @@ import type { Group } from '../groups/group.ts'
 import { WORKERS } from '../jobs/format.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
+import type { Outages } from './election.ts'
 import type { Management } from './management.ts'
 
 /** A lease from before an election does not end until so long after it: consumers need time to find the leader. */
@@ -15,10 +16,15 @@ const NEVER = Number.POSITIVE_INFINITY
 export type Lease = { readonly id: StreamId; readonly endsAt: Ms }
 
 /** The end of a lease that began at `since`, Unix ms; Infinity: never. */
-export function leaseEnd({ settings, pausedUntil }: Management, since: Ms, electedAt: Ms): Ms {
+export function leaseEnd(
+  { settings, pausedUntil }: Management,
+  since: Ms,
+  { electedAt, stall }: Outages,
+): Ms {
   if (settings.lease === 0) return NEVER
   const graceEnd = since < electedAt ? electedAt + ELECTION_GRACE_MS : 0
-  return Math.max(since + settings.lease, graceEnd, pausedUntil)
+  const end = Math.max(since + settings.lease, graceEnd, pausedUntil)
+  return stall !== undefined && end > stall.from ? Math.max(end, stall.until) : end
 }
 
 /** When the leased entry `id`, which is under the cursor of `group`, was delivered. */
@@ -28,12 +34,13 @@ export function startOf(stream: Stream, group: Group, id: StreamId): Ms {
 }
 
 /** The lease that ends first, or null. */
-export function firstLease(group: Group, management: Management, electedAt: Ms): Lease | null {
+export function firstLease(group: Group, management: Management, outages: Outages): Lease | null {
   if (management.settings.lease === 0) return null
+  const { electedAt } = outages
   const firstFrom = (from: Ms): (Lease & { readonly since: Ms }) | null => {
     const [first] = group.order.leases(from, NEVER, 1)
     if (first === undefined) return null
-    return { id: first.id, since: first.time, endsAt: leaseEnd(management, first.time, electedAt) }
+    return { id: first.id, since: first.time, endsAt: leaseEnd(management, first.time, outages) }
   }
   const oldest = firstFrom(0)
   const newer = oldest !== null && oldest.since < electedAt ? firstFrom(electedAt) : null

@@ -11,6 +11,7 @@ import { compareIds, type StreamId } from '../stream-id.ts'
 import { refillDrained } from '../tenants/window.ts'
 import { opensAt } from './allowance.ts'
 import { UNPLANNED } from './deadlines.ts'
+import type { Outages } from './election.ts'
 import { firstLease, futureLease } from './leases.ts'
 import { sweepAgain, trim, trimsAt } from './standing-trim.ts'
 import type { DeliveryStep } from './step.ts'
@@ -33,25 +34,25 @@ function streamTaskAt(stream: Stream, now: Ms): Ms {
   return Math.min(end === UNPLANNED ? NEVER : end, trimsAt(stream, now))
 }
 
-function groupTaskAt(group: Group, now: Ms, electedAt: Ms): Ms {
+function groupTaskAt(group: Group, now: Ms, outages: Outages): Ms {
   const { management } = group
   if (management === null) return NEVER
   if (futureLease(group, management, now) !== null) return 0
-  return firstLease(group, management, electedAt)?.endsAt ?? NEVER
+  return firstLease(group, management, outages)?.endsAt ?? NEVER
 }
 
 /** When time alone changes something in the group. */
-export function groupChangesAt(group: Group, now: Ms, electedAt: Ms): Ms {
+export function groupChangesAt(group: Group, now: Ms, outages: Outages): Ms {
   const { management } = group
   if (management === null) return NEVER
-  return Math.min(groupTaskAt(group, now, electedAt), opensAt(group, management, now))
+  return Math.min(groupTaskAt(group, now, outages), opensAt(group, management, now))
 }
 
-function groupAlarmAt(group: Group, now: Ms, electedAt: Ms): Ms {
+function groupAlarmAt(group: Group, now: Ms, outages: Outages): Ms {
   const { management } = group
   const forgets = management !== null && management.settings.consumerTtl > 0
   const forgetsAt = forgets && group.consumerCount > 0 ? management.forgetsAt : NEVER
-  return Math.min(forgetsAt, groupChangesAt(group, now, electedAt))
+  return Math.min(forgetsAt, groupChangesAt(group, now, outages))
 }
 
 function streamAlarmAt(stream: Stream, now: Ms): Ms {
@@ -60,19 +61,19 @@ function streamAlarmAt(stream: Stream, now: Ms): Ms {
 }
 
 /** From when on `slotcast.due` has something to do; Infinity: never. */
-export function taskAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
+export function taskAt(stream: Stream, now: Ms, outages: Outages): Ms {
   let first = streamTaskAt(stream, now)
   for (const [, group] of stream.groups.managed)
-    first = Math.min(first, groupTaskAt(group, now, electedAt))
+    first = Math.min(first, groupTaskAt(group, now, outages))
   return first
 }
 
 /** The exact time of the alarm; Infinity: the stream needs none. */
-export function alarmAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
+export function alarmAt(stream: Stream, now: Ms, outages: Outages): Ms {
   const dropsAt = stream.idempotence?.dropsAt ?? NEVER
   let first = Math.min(streamAlarmAt(stream, now), dropsAt > now ? dropsAt : now + IDS_AGAIN_MS)
   for (const [, group] of stream.groups.managed)
-    first = Math.min(first, groupAlarmAt(group, now, electedAt))
+    first = Math.min(first, groupAlarmAt(group, now, outages))
   return first
 }
 
@@ -80,7 +81,7 @@ export function alarmAt(stream: Stream, now: Ms, electedAt: Ms): Ms {
 export function trimAndReschedule(step: DeliveryStep, group: Group | null = null): void {
   const { state, key, stream, at, budget } = step
   assertCounts(stream, group)
-  if (group !== null) state.alarms.advance(key, groupAlarmAt(group, at.now, at.electedAt))
+  if (group !== null) state.alarms.advance(key, groupAlarmAt(group, at.now, at))
   if (stream.delivery === null) return
   trim(step)
   for (let id = trimmedEnd(stream); id !== null && !budget.isSpent; id = trimmedEnd(stream)) {

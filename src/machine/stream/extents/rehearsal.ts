@@ -93,6 +93,7 @@ export class Rehearsal {
       now: payloadNow(batch.payload),
       level: payloadLevel(batch.payload),
       electedAt: applier.election.at,
+      stall: applier.election.stall,
       counters: null,
       asked: true,
       prng: new Prng(),
