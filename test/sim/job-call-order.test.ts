@@ -52,6 +52,19 @@ class Library {
     return this.answers.splice(0)
   }
 
+  /** The cells of the first page, each with its order. */
+  recap() {
+    const { onFrame } = this.worker
+    const cells = []
+    this.worker.onFrame = frame => cells.push(...frame.cells.flatMap(answer => answer.cells))
+    this.worker.send({ cells: [{ token: this.job.token, call: 0, name: '', kind: 'recap' }] })
+    this.site.pass(100)
+    this.worker.onFrame = onFrame
+    return cells.map(
+      each => `${each.name}:${each.beside ? ' beside' : ''}${each.after && ` after ${each.after}`}`,
+    )
+  }
+
   end(outcome = FAILED) {
     this.worker.finish(this.job, outcome)
     this.nextRun()
@@ -84,6 +97,52 @@ test('the loser of a race waits for the winner, also after a restart, but not fo
   assert.deepEqual(library.ask(steps('fast')), ['fast value', 'slow value'])
   library.end()
   assert.deepEqual(library.ask(steps('slow'), 1_200), ['slow value'])
+})
+
+test('a recap names the winner of a race, and the node goes on from what the library has used', () => {
+  const { site, library } = begin('recapped race')
+  library.ask(steps('slow', 'fast', 'late'))
+  for (const name of ['fast', 'slow', 'late']) library.ask(result(name))
+  library.end()
+  assert.deepEqual(library.recap(), [
+    'fast: beside',
+    'slow: beside after fast',
+    'late: beside after slow',
+  ])
+  assert.deepEqual(library.ask([{ name: 'late', recapped: ['fast', 'slow'] }]), ['late value'])
+  // The sleep has begun before those calls have ended, so their branches get time before the job parks.
+  assert.deepEqual(library.ask([{ name: 'z', kind: 'sleep', ms: 9_000, previous: 'slow' }]), [])
+  site.pass(300)
+  assert.deepEqual(library.answers, ['z park'])
+})
+
+test('a recap leaves out a cell whose predecessor runs again, and a signal that no run has seen', () => {
+  const { site, library } = begin('recap with gaps')
+  library.ask(steps('first'))
+  library.ask(result('first'))
+  library.ask(steps('slow', 'fast'))
+  library.ask([{ name: 'fast', kind: 'failed' }])
+  library.ask(result('slow', { caught: [{ name: 'fast', error: ERROR, previous: '' }] }))
+  site.signal('a', 'go', 1)
+  library.end({ ...FAILED, rethrown: ['fast'] })
+  assert.deepEqual(library.recap(), ['first:'])
+})
+
+test('an error that a library has taken from its recap outlasts the failure of that attempt', () => {
+  const { library } = begin('recapped error')
+  library.ask(steps('card'))
+  library.ask([{ name: 'card', kind: 'failed' }])
+  library.end({
+    kind: 'released',
+    delayMs: 0,
+    caught: [{ name: 'card', error: ERROR, previous: '' }],
+  })
+  assert.deepEqual(library.recap(), ['card:'])
+  library.end({ ...FAILED, recapped: ['card'] })
+  const { delivery } = library.job
+  library.recap()
+  library.end({ ...FAILED, recapped: ['card'], rethrown: ['card'] })
+  assert.equal(library.job.delivery, delivery)
 })
 
 test('a node that takes over in the middle of a race learns its winner from the worker', () => {

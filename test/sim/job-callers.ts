@@ -11,12 +11,14 @@ import type {
 import { isError } from '../../src/machine/command.ts'
 import { boundsIn } from '../../src/machine/stream/block.ts'
 import type { Cluster } from './cluster.ts'
+import { SimRecap } from './job-recaps.ts'
 
 const WIRE_US = 300
 /** A frame with so many jobs leaves the call full until it is written. */
 const FILLING_JOBS = 100
 const REOPEN_US = 100_000
 const FIRST_SILENCE_MS = 2_000
+const NO_NEWS = { confirmed: [], cancelled: [], jobs: [], warnings: [] }
 
 /** The default user, or the refusal that a gRPC call without a login gets. */
 function callerAt(broker, database = 0) {
@@ -80,6 +82,9 @@ function unfolded({ confirmed, confirmedSeries = [], jobs, ...rest }: NodeFrame)
   }
 }
 
+/** Whether a worker asks for the recaps that its node offers, or for that of every job that runs again. */
+type Recaps = { recaps?: 'offered' | 'always' }
+
 export class SimWorker {
   /** All that it has got, each with `cancelled` once it is. */
   readonly jobs = []
@@ -93,14 +98,21 @@ export class SimWorker {
   onFrame = (_frame: NodeFrame) => {}
   /** Hears how a call has ended after which the worker opens no other. */
   onEnd = (_how: string) => {}
+  onRecapped = () => {}
   answersPings = true
   isReady = false
+  /** How many requests for cells it has sent, and how many of its jobs are done. */
+  requestCount = 0
+  doneCount = 0
+  /** The number of values in each page of a recap. */
+  readonly pages: number[] = []
+  readonly #recaps = new Map<string, SimRecap>()
   readonly #cluster: Cluster
-  readonly #open: WorkOpen & { database?: number }
+  readonly #open: WorkOpen & Recaps & { database?: number }
   readonly #nextNode: () => number
   #call = null
 
-  constructor(cluster: Cluster, open: Partial<WorkOpen>, nextNode: () => number) {
+  constructor(cluster: Cluster, open: Partial<WorkOpen> & Recaps, nextNode: () => number) {
     this.#cluster = cluster
     this.#open = {
       queues: [],
@@ -130,7 +142,7 @@ export class SimWorker {
       send: sent => {
         const frame = unfolded(sent)
         arrive(() => {
-          this.onFrame(frame)
+          this.onFrame({ ...frame, cells: frame.cells.filter(each => this.#isForHandler(each)) })
           this.#receive(frame)
         })
         if (frame.jobs.length < FILLING_JOBS) return
@@ -156,6 +168,7 @@ export class SimWorker {
     this.send({
       outcomes: Array.from(this.unconfirmed, ([token, outcome]) => ({ token, outcome })),
     })
+    for (const recap of this.#recaps.values()) recap.repeat()
   }
 
   die(): void {
@@ -167,7 +180,34 @@ export class SimWorker {
   }
 
   send(frame: WorkerFrame): void {
+    const { cells = [] } = frame
+    for (const request of cells) this.#recaps.get(request.token)?.ask(request)
+    this.#transmit({ ...frame, cells: cells.filter(({ token }) => !this.#recaps.has(token)) })
+  }
+
+  #beginRecap({ token, delivery, hasRecap }): void {
+    const { recaps } = this.#open
+    if (recaps === undefined || !(hasRecap || (recaps === 'always' && delivery > 1))) return
+    const recap = new SimRecap(token, {
+      scheduler: this.#cluster.scheduler,
+      send: request => this.running.has(token) && this.#transmit({ cells: [request] }),
+      answer: answer => {
+        this.onRecapped()
+        this.onFrame({ ...NO_NEWS, cells: [answer] })
+      },
+    })
+    this.#recaps.set(token, recap)
+  }
+
+  #isForHandler(answer): boolean {
+    if (answer.kind === 'recap')
+      this.pages.push(answer.cells.filter(each => each.answer?.value).length)
+    return this.#recaps.get(answer.token)?.hear(answer) ?? true
+  }
+
+  #transmit(frame: WorkerFrame): void {
     const call = this.#call
+    this.requestCount += frame.cells?.length ?? 0
     call?.process?.deliver(WIRE_US, 'frame', () => call.session?.receive(frame))
   }
 
@@ -187,7 +227,11 @@ export class SimWorker {
   /** Sends one frame with the outcome of each job. Jobs of a series that are done go in the short form. */
   report(ended): void {
     const frame = { outcomes: [], done: [] }
-    for (const [{ token, pattern, number }, outcome] of ended) {
+    for (const [{ token, pattern, number }, given] of ended) {
+      const recapped = this.#recaps.get(token)?.used
+      const outcome = recapped ? { ...given, recapped } : given
+      this.#recaps.delete(token)
+      this.doneCount += Number(outcome.kind === 'done')
       this.running.delete(token)
       this.unconfirmed.set(token, outcome)
       const last = frame.done.at(-1)
@@ -222,6 +266,7 @@ export class SimWorker {
       this.jobs.push(job)
       this.running.set(job.token, job)
       if (this.running.size > this.#open.concurrency) throw new Error('a worker has too many jobs')
+      this.#beginRecap(job)
       this.onJob(job)
     }
     this.isReady ||= ready

@@ -63,7 +63,7 @@ const MUST_HAPPEN_TO_JOURNALS = [
 
 const MUST_HAPPEN_IN_MEETINGS = [
   ...['cells replayed', 'done jobs found', 'duplicates', 'jobs replaced', 'replays'],
-  ...['partitions refused', 'circles refused'],
+  ...['partitions refused', 'circles refused', 'cells answered from a recap'],
   ...(IS_FULL ? ['ids added again before a restore'] : []),
   ...(IS_FULL
     ? ['floods', 'partitions given', 'changed lists refused', 'retries refused', 'circles named']

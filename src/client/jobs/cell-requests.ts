@@ -109,24 +109,30 @@ export class CellRequests {
   #advance(recap: Recap): void {
     const held = [...this.#held]
     if (held.length === 0 || this.#open.has(PAGE_CALL)) return
-    if (this.#answered.length > 0) return this.#advanceSoon()
     // Only the node can order the calls that it knows.
-    if (held.length < this.#open.size || held.some(({ request }) => recap.hasNewError(request)))
-      return this.#release()
-    if (!recap.isListed) return this.#askForPage(recap, '')
-    for (const open of held) {
-      const cell = recap.nextFor(open.request)
-      if (cell === null) continue
-      this.#stopHolding()
-      if (cell.answer === undefined) return this.#askForPage(recap, cell.name)
+    const needsNode =
+      held.length < this.#open.size || held.some(({ request }) => recap.hasNewError(request))
+    if (this.#answered.length > 0) this.#advanceSoon()
+    else if (needsNode) this.#release()
+    else if (!recap.isListed) this.#askForPage(recap, '')
+    else if (held.some(open => this.#serve(recap, open))) this.#stopHolding()
+    else if (recap.isUnderWay || held.some(({ request }) => recap.has(request)))
+      this.#holdTimer ??= setTimeout(() => this.#release(), HOLD_MS)
+    else this.#release()
+  }
+
+  /** @returns false: the recap has nothing for this request now */
+  #serve(recap: Recap, open: OpenRequest): boolean {
+    const cell = recap.nextFor(open.request)
+    if (cell === null) return false
+    if (cell.answer === undefined) this.#askForPage(recap, cell.name)
+    else {
       recap.use(cell)
       this.#held.delete(open)
       this.take({ ...cell.answer, call: open.request.call })
-      return this.#advanceSoon()
+      this.#advanceSoon()
     }
-    if (recap.isUnderWay || held.some(({ request }) => recap.has(request)))
-      this.#holdTimer ??= setTimeout(() => this.#release(), HOLD_MS)
-    else this.#release()
+    return true
   }
 
   #askForPage(recap: Recap, name: string): void {

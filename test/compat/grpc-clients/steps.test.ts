@@ -20,6 +20,7 @@ import { BRANCH_CASES, DETACHING_CASES, PLAIN_BRANCH_CASES } from './job-branch-
 import { KEY_CASES, PLAIN_KEY_CASES } from './job-key-cases.ts'
 import { onPartitions } from './job-layouts.ts'
 import { CAN_DETACH } from './job-program.ts'
+import { loopLinearly } from './job-recap-case.ts'
 import { outlastOpenRequests, PLAIN_STEP_CASES, refuseCells, STEP_CASES } from './job-step-cases.ts'
 import { startPrograms } from './languages.ts'
 
@@ -79,6 +80,7 @@ test('steps, sleeps, signals and children', { timeout, concurrency: 10 }, async 
       if (IS_FULL && batch % 3 === 2) await killNodesDuring(cluster, work)
       await work
     }
+    await t.test('a loop takes a few reads in each round', () => loopLinearly(cluster, all))
     await t.test('an open request outlasts its node', () => outlastOpenRequests(cluster, all))
   })
 })

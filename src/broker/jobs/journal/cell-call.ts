@@ -6,9 +6,13 @@ import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { fail, type Reply } from '../../../machine/replies/reply.ts'
 import { ALONE, type Order } from '../../../machine/stream/journal/cell.ts'
-import type { CellKind, Ending } from '../../../machine/stream/journal/format.ts'
+import {
+  type CellKind,
+  type Ending,
+  SHORT_VALUE_BYTES,
+} from '../../../machine/stream/journal/format.ts'
 import { isTransient, reasonOf, type Word } from '../commands.ts'
-import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
+import { bytesIn, itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason, CellUse, CellUses } from '../work/attempt.ts'
 import type { LinkHost, QueueLink } from '../work/link.ts'
 import type { Turn } from './branches.ts'
@@ -161,17 +165,33 @@ export class CellCall implements CellCommand {
     }
     const [at, , , , rank, after] = itemsOf(items.at(-1))
     const isWait = this.#cellKind !== 'step'
+    const valueBytes = bytesIn(items[1]).length
     const stored = after && { rank: numberIn(rank), after: textIn(after) }
     turn.branches.complete(turn.call, {
       order: stored ?? (isWait ? null : UNORDERED),
       at: at ? numberIn(at) : this.host.commands.ports.clock.now(),
       isWait,
       takeTurn: order => {
-        if (order === ALONE && this.knowsEndings) this.attempt.cells?.passed.push(this.name)
+        if (order === ALONE && this.knowsEndings) this.#notePassed(valueBytes)
         if (order === null || order === ALONE || !this.knowsEndings) next()
         else this.ask(endingWord(order, NO_BYTES), next, 'ordered')
       },
     })
+  }
+
+  /**
+   * The wait has ended alone. Noting that writes its value again, which a full disk may refuse. So a large one has its
+   * own command, and only in a job that has recaps.
+   */
+  #notePassed(valueBytes: number): void {
+    const { attempt, link, name } = this
+    const { commands, open } = link.host
+    const { passed, recap } = attempt.cells as CellUses
+    const cell = [attempt.entry, attempt.delivery, name, 'ordered']
+    const argument = endingWord(ALONE, Buffer.from(String(valueBytes)))
+    if (valueBytes <= SHORT_VALUE_BYTES) passed.push(name)
+    else if (recap !== null)
+      commands.run(['XJOB', 'OPEN', link.key, open.worker, ...cell, argument], () => {})
   }
 
   /** The wait is not over. @param look asks for its cell again */

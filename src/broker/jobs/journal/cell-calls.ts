@@ -14,7 +14,7 @@ import { badName, tooManyCells, valueFault } from '../../../machine/stream/journ
 import { CELLS_MAX } from '../../../machine/stream/journal/format.ts'
 import { bytesIn, NO_BYTES, textIn } from '../replies.ts'
 import { levelFault } from '../settings.ts'
-import type { Attempt, CellUses } from '../work/attempt.ts'
+import type { Attempt, CellUse, CellUses } from '../work/attempt.ts'
 import type { Outcome } from '../work/frames.ts'
 import type { LinkHost, QueueLink } from '../work/link.ts'
 import { Branches } from './branches.ts'
@@ -52,6 +52,8 @@ const HELD_BYTES_MAX = 1_024
 const ENDING_BYTES = 512
 
 const RELEASED: Outcome = { kind: 'released', delayMs: 0 }
+/** No request has this number, so a second use of the name is refused. */
+const RECAPPED: CellUse = { call: -1, isResult: false, isOpen: false, exists: true }
 
 const usedTwice = fail(
   'ERR an attempt has used this name twice. Each step, sleep, signal and set of children needs its own name',
@@ -87,13 +89,18 @@ export class CellCalls {
       host.answer({ token, call, answer: { kind: 'recap', cells } })
     const isServed =
       host.open.group === WORKERS && host.commands.ports.directory.map().level >= RECAP_LEVEL
-    if (!held?.attempt.isLeased || !isServed) return answer([])
-    const uses = this.#usesOf(held.attempt)
-    uses.recap ??= new Recap(held)
+    if (!held?.attempt.isLeased || !isServed) {
+      answer([])
+      return
+    }
+    const { attempt, stream } = held
+    const uses = this.#usesOf(attempt)
+    const job = [stream.link.key, host.open.worker, attempt.entry, attempt.delivery]
+    uses.recap ??= new Recap(host.commands, job)
     const { recap } = uses
     if (recap.isBusy) return
     recap.isBusy = true
-    held.stream.cells.addRecap(end =>
+    stream.cells.addRecap(end =>
       recap.read(name, cells => {
         recap.isBusy = false
         answer(cells)
@@ -260,9 +267,19 @@ export class CellCalls {
   }
 }
 
+/** Notes all that the node would know if it had answered these calls itself. */
 function noteRecapped(held: HeldJob | undefined, names: readonly string[] = []): void {
   const uses = held?.attempt.cells
-  uses?.recap?.noteUsed(names, uses)
+  if (!uses?.recap) return
+  for (const name of names) {
+    const cell = uses.recap.takeUsed(name)
+    if (cell === undefined || uses.byName.has(name)) continue
+    uses.byName.set(name, RECAPPED)
+    uses.existingCount += 1
+    if (cell.kind === 'step' && cell.isCaught) uses.errors.set(name, cell.isOutlasted)
+    uses.branches?.noteLinger(cell.lingerMs)
+    uses.branches?.order.noteRecapped(name, cell.rank, cell.isAlone)
+  }
 }
 
 function timeFault(what: string, ms: Ms | undefined): ErrorReply | null {

@@ -13,10 +13,8 @@ import {
   readRecapCells,
 } from '../../../machine/stream/journal/recap-format.ts'
 import { Stream } from '../../../machine/stream/stream.ts'
+import type { JobCommands, Word } from '../commands.ts'
 import { bytesIn, itemsOf, numberIn } from '../replies.ts'
-import type { CellUse, CellUses } from '../work/attempt.ts'
-import type { QueueLink } from '../work/link.ts'
-import type { HeldJob } from './cell-call.ts'
 import { type Answer, EMPTY, type RecappedCell } from './cell-messages.ts'
 import { ChildResults } from './child-results.ts'
 
@@ -25,13 +23,10 @@ const CELLS_MIN = 8
 /** A library gets no answers ahead of their calls while it has so many bytes of unused ones. */
 const UNUSED_BYTES_MAX = 4 * RECAP_PAGE_BYTES
 
-/** No request has this number, so a second use of the name is refused. */
-const RECAPPED: CellUse = { call: -1, isResult: false, isOpen: false, exists: true }
-
 /** Whether the worker should ask for a recap of a job that has a journal. This node's replica may lag, or be missing. */
-export function isWorthRecap({ host: { commands, open }, key }: QueueLink, entry: string): boolean {
+export function isWorthRecap(commands: JobCommands, key: Buffer, entry: string): boolean {
   const { ports, caller } = commands
-  if (open.takesStepErrors !== true || ports.directory.map().level < RECAP_LEVEL) return false
+  if (ports.directory.map().level < RECAP_LEVEL) return false
   const value = ports.localValue(key.latin1Slice(), caller.database)
   const id = parseId(commands.argvOf([entry]), 0)
   const row = value instanceof Stream && id ? value.queue?.journals?.at(inQueue(id)) : null
@@ -65,28 +60,30 @@ function answerOf({
 export class Recap {
   /** A request is being served. A library has one at a time. */
   isBusy = false
-  readonly #job: HeldJob
+  readonly #commands: JobCommands
+  readonly #job: readonly Word[]
   /** The cells that the library has not used, oldest first. */
   readonly #unused = new Map<string, RecapCell>()
   /** Those of them whose answers it has not got. */
   readonly #unsent = new Set<RecapCell>()
   #unusedBytes = 0
 
-  constructor(job: HeldJob) {
+  /** @param job its key, worker, entry and delivery */
+  constructor(commands: JobCommands, job: readonly Word[]) {
+    this.#commands = commands
     this.#job = job
   }
 
   /** @param name empty: the first page @param done gets no cells after any failure, and the library then asks */
   read(name: string, done: (cells: RecappedCell[]) => void): void {
+    const names = this.#namesFrom(name)
     if (name === '') this.#readList(0, [], done)
-    else this.#readAnswers(this.#namesFrom(name), done)
+    else if (names.length === 0) done([])
+    else this.#readAnswers(names, done)
   }
 
   #ask(words: readonly string[], take: (cells: RecapCell[] | null, next: number) => void): void {
-    const { attempt, stream } = this.#job
-    const { key, host } = stream.link
-    const job = [key, host.open.worker, attempt.entry, attempt.delivery]
-    host.commands.persist(['XJOB', 'RECAP', ...job, ...words], (reply: Reply) => {
+    this.#commands.persist(['XJOB', 'RECAP', ...this.#job, ...words], (reply: Reply) => {
       const [next, packed] = itemsOf(reply)
       take(reply.kind === 'array' ? readRecapCells(bytesIn(packed)) : null, numberIn(next))
     })
@@ -134,7 +131,6 @@ export class Recap {
   }
 
   #readAnswers(names: readonly string[], done: (cells: RecappedCell[]) => void): void {
-    if (names.length === 0) return done([])
     this.#ask(['0', ...names], cells =>
       done(
         (cells ?? []).map(cell => {
@@ -146,18 +142,11 @@ export class Recap {
     )
   }
 
-  /** Notes all that the node would know if it had answered these calls itself. */
-  noteUsed(names: readonly string[], uses: CellUses): void {
-    for (const name of names) {
-      const cell = this.#unused.get(name)
-      if (cell === undefined || uses.byName.has(name)) continue
-      this.#unused.delete(name)
-      if (!this.#unsent.delete(cell)) this.#unusedBytes -= cell.bytes
-      uses.byName.set(name, RECAPPED)
-      uses.existingCount += 1
-      if (cell.kind === 'step' && cell.isCaught) uses.errors.set(name, cell.isOutlasted)
-      uses.branches?.noteLinger(cell.lingerMs)
-      uses.branches?.order.noteRecapped(name, cell.rank, cell.isAlone)
-    }
+  /** The library has answered the call `name`. @returns undefined: it has got that cell from another node */
+  takeUsed(name: string): RecapCell | undefined {
+    const cell = this.#unused.get(name)
+    this.#unused.delete(name)
+    if (cell !== undefined && !this.#unsent.delete(cell)) this.#unusedBytes -= cell.bytes
+    return cell
   }
 }

@@ -185,7 +185,10 @@ export class HeldJobs {
       keepResult,
       fields,
       timeoutMs: limitMs,
-      hasRecap: read.hasJournal && isWorthRecap(link, entry),
+      hasRecap:
+        read.hasJournal &&
+        takesStepErrors === true &&
+        isWorthRecap(this.#commands, link.key, entry),
     })
     if (isLarge) this.#outbox.send()
     this.#hasSentLarge ||= isLarge

@@ -4,7 +4,7 @@
 //
 //   result    a step's result
 //   caught    the error of a step, or without a value that of a set of children
-//   ordered   a wait that is complete
+//   ordered   a wait that is complete. The value may be the size of a large signal, which needs room again
 //   rethrown  the error has ended the attempt, so the step or the failed children may run again
 //   outlasted the attempt has failed with another error
 //   late      another branch has made a call `rank` ms after this wait has parked the job; this needs no lease
@@ -35,6 +35,10 @@ export function parseEnding(word: Ending, argument: string): GivenEnding | null 
 /** Whether the ending belongs to a step whose function has run, and so may make its cell. */
 export function endsStep({ word, value }: GivenEnding): boolean {
   return word === 'result' || (word === 'caught' && value !== '')
+}
+
+export function rewrittenBytesOf(given: GivenEnding | null): number {
+  return given?.word === 'ordered' && /^\d{1,9}$/.test(given.value) ? Number(given.value) : 0
 }
 
 /** Whether the cell is that of a step whose error was rethrown. Its function must run again. */

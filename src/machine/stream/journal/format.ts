@@ -17,6 +17,8 @@ export type ChildOutcome = { readonly state: ChildState; readonly text: string }
 export const CELLS_MAX = 1_000
 export const NAME_BYTES_MAX = 256
 export const VALUE_BYTES_MAX = 1024 * 1024
+/** Short values cost about as much as any ack, and go with their job. So jobs with such steps can drain a full disk. */
+export const SHORT_VALUE_BYTES = 256
 export const CHILDREN_MAX = 10_000
 /** The results of the children of one call together. A handler gets them all at once. */
 export const RESULTS_BYTES_MAX = 32 * 1024 * 1024

@@ -63,6 +63,7 @@ export class Puppet {
     const open = {
       ...{ queues: [QUEUE], group: this.group, worker: `${this.group}${++this.#serial}` },
       ...{ concurrency: 200, partitions: [book.settings.partitions], reportsStarts: true },
+      recaps: 'always' as const,
       ...{ takesCells: true, takesStepErrors: true, takesSeries, takesFullSeries: takesSeries },
       settings: {
         ...{ leaseMs: LEASE_MS, maxDeliveries: 2, keepFinished },
@@ -77,6 +78,7 @@ export class Puppet {
     })
     this.#worker = worker
     worker.onJob = leased => this.#begin(leased)
+    worker.onRecapped = () => book.count('cells answered from a recap')
     worker.onFrame = frame => this.#hear(frame)
     worker.onEnd = how => {
       if (how !== 'OK') book.fail('calls-succeed', `a worker has ended: ${how}`)

@@ -46,6 +46,7 @@ import {
   isForgotten,
   lingerLonger,
   parseEnding,
+  rewrittenBytesOf,
 } from '../endings.ts'
 import { isReplayed, otherKind, valueFault } from '../errors.ts'
 import {
@@ -56,6 +57,7 @@ import {
   ENDINGS,
   type Ending,
   MARK,
+  SHORT_VALUE_BYTES,
 } from '../format.ts'
 import { keysHeldBy } from '../held-keys.ts'
 import { isBeingRestored, Journal, journalsOf } from '../journal.ts'
@@ -288,7 +290,10 @@ function openCell(step: DeliveryStep, job: Opened, known: Journal | null): Reply
   const { ending } = job
   if (ending !== undefined && at.level < STEP_ERRORS_LEVEL) return notUpgraded
   if (ending !== undefined && !endsStep(ending)) {
-    if (known !== null && found !== null && amend(known, found, ending)) known.put(found, at)
+    const bytes = rewrittenBytesOf(ending)
+    if (known === null || found === null || (bytes > 0 && !takesRoom(state, known.table, bytes)))
+      return STORED
+    if (amend(known, found, ending)) known.put(found, at)
     return STORED
   }
   if (found !== null && found.kind !== job.kind) return otherKind(found.kind, job.kind)
@@ -398,13 +403,11 @@ function foreseeParking(
   foreseePendingJobs(state, key, () => jobs.map(({ entryId }) => entryId))
 }
 
-/** Short values cost about as much as any ack, and go with their job. So jobs with such steps can drain a full disk. */
-const SHORT_VALUE_BYTES = 256
-
 function storedBytesOf(_state: Keyspace, argv: Argv): number {
   let bytes = 0
   for (let i = FIRST_JOB_WORD + 4; i < argv.count; i += 5)
-    if (argv.length(i) > SHORT_VALUE_BYTES) bytes += argv.length(i)
+    if (argv.is(i - 1, 'ORDERED')) bytes += rewrittenBytesOf(parseEnding('ordered', argv.latin1(i)))
+    else if (argv.length(i) > SHORT_VALUE_BYTES) bytes += argv.length(i)
   return bytes
 }
 
