@@ -48,9 +48,9 @@ export type ScriptOutcome = {
 /** Yields the bytes of Lua's memory at each pause. */
 export type PausingRun = Generator<number, ScriptOutcome, void>
 
-/** Patching the module that can pause takes 0.3 s. So an engine's first long run does it in slices, before it begins. */
-const BUILD_SLICES = 32
-const FUNCTIONS_A_SLICE = 64
+/** Patching a module takes up to 0.3 s, so the first run that needs it does that in slices, before it begins. */
+const BUILD_SLICES = { fast: 48, pausing: 128 } as const
+const FUNCTIONS_A_SLICE = 16
 
 /** A module that is patched bit by bit. */
 class Build {
@@ -85,14 +85,16 @@ class Interpreters {
   readonly #pauses: boolean
   #idle: Interpreter | null = null
   /** It does not depend on what other engines have built, or a seed of the simulator would not repeat its run. */
-  #slicesLeft = BUILD_SLICES
+  #slicesLeft: number
 
   constructor(port: LuaPort, pauses: boolean) {
     this.#port = port
     this.#pauses = pauses
+    this.#slicesLeft = pauses ? BUILD_SLICES.pausing : BUILD_SLICES.fast
   }
 
   take(): Interpreter {
+    this.#slicesLeft = 0
     const interpreter =
       this.#idle ?? new Interpreter(this.#build.advance(Infinity) as Module, this.#port)
     this.#idle = null
@@ -140,6 +142,11 @@ export class LuaEngine {
   /** @returns 40 digits in lower case */
   sha1(text: Uint8Array): string {
     return this.#port.sha1(text)
+  }
+
+  /** Does a slice of the work that the first script would do at once. @returns false: none was left */
+  prepare(): boolean {
+    return this.#fast.prepare()
   }
 
   /** @returns null if the script can run */

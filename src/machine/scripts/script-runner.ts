@@ -21,7 +21,7 @@ import {
   noScript,
   tooManyScripts,
 } from './commands/scripts.ts'
-import { PausedScript } from './paused-script.ts'
+import { FirstScript, LongScript, type PausedScript } from './paused-script.ts'
 import type { ScriptPorts } from './ports.ts'
 import { type RunConditions, ScriptCalls } from './script-calls.ts'
 import type { ScriptRemoval } from './script-removal.ts'
@@ -115,6 +115,12 @@ export class ScriptRunner {
     shared: SharedWork | null,
   ): Reply | PausedScript {
     if (shared?.isSpent === true) return transactionSpent
+    const { engine } = this.#ports
+    if (at.level >= UNDO_LEVEL && engine.prepare())
+      return new FirstScript(
+        () => engine.prepare(),
+        () => this.apply(run, at, watchers, shared),
+      )
     const terms = termsOf(run)
     const word = run.key(WORD.SHA)
     const sha = scriptIdOf(word)
@@ -124,7 +130,7 @@ export class ScriptRunner {
     if (script === null) return callsFunction(run) ? noFunction : noScript
     shared?.prepare(script, at.level >= UNDO_LEVEL ? limitsOf(run).work : null)
     if ((terms & TERMS.KEEPS) !== 0) {
-      const wrong = this.#ports.engine.compile(script)
+      const wrong = engine.compile(script)
       if (wrong !== null) return wrong
       this.table.keep(script)
     }
@@ -209,7 +215,7 @@ export class ScriptRunner {
     if (!isUndoable) return end(this.#runAtOnce(call, conditions))
     const run = new UndoableRun(this.#runner, this.#ports, call, conditions)
     const ended = run.attempt()
-    return ended === null ? new PausedScript(run, end) : end(ended)
+    return ended === null ? new LongScript(run, end) : end(ended)
   }
 
   /** @returns an error if the script must not begin */
