@@ -1,4 +1,4 @@
-// Answers the calls of a handler from the cells that its earlier runs have passed (docs/reference/job-service.md#recaps).
+// Answers the calls of a handler from the cells that its earlier runs have passed (docs/reference/job-service.md).
 
 package slotcast
 

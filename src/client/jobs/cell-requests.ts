@@ -64,7 +64,7 @@ export class CellRequests {
     return this.#unsent.splice(0)
   }
 
-  /** A new call of Work needs all requests that have no whole answer, and its node does not know which calls have ended. */
+  /** A new call of Work needs all requests that have no whole answer, and which calls have ended beside them. */
   repeat(): void {
     this.#unsent = [...this.#open.values()].filter(open => !this.#held.has(open))
     for (const { request } of this.#unsent) request.previous = this.#previousOf(request.call)

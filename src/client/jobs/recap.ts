@@ -1,4 +1,4 @@
-// The cells that earlier runs have passed, from which an attempt answers its calls (docs/reference/job-service.md#recaps).
+// The cells that earlier runs have passed, from which an attempt answers its calls (docs/reference/job-service.md).
 
 import { crc32 } from 'node:zlib'
 import { CellRequest, type RecappedCell } from '../../gen/slotcast/v1/work.ts'

@@ -48,7 +48,7 @@ type Marks = {
   readonly granted: number
 }
 
-/** A first try cannot pause, and commands take many times their work until they are compiled. No result depends on it. */
+/** A first try cannot pause, and commands are slow until V8 has compiled them. No result depends on it. */
 const FIRST_TRY_CALLS = 4_000
 
 /** First tries never overlap, so all shards share it. */

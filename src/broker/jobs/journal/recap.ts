@@ -23,7 +23,7 @@ const CELLS_MIN = 8
 /** A library gets no answers ahead of their calls while it has so many bytes of unused ones. */
 const UNUSED_BYTES_MAX = 4 * RECAP_PAGE_BYTES
 
-/** Whether the worker should ask for a recap of a job that has a journal. This node's replica may lag, or be missing. */
+/** Whether the worker should ask for the recap of a job with a journal. This node's replica may lag, or be missing. */
 export function isWorthRecap(commands: JobCommands, key: Buffer, entry: string): boolean {
   const { ports, caller } = commands
   if (ports.directory.map().level < RECAP_LEVEL) return false
