@@ -5,10 +5,14 @@ import { STEP_ERRORS_LEVEL } from '../../../base/level.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../../machine/command.ts'
 import { fail, type Reply } from '../../../machine/replies/reply.ts'
-import type { Order } from '../../../machine/stream/journal/cell.ts'
-import type { CellKind, Ending } from '../../../machine/stream/journal/format.ts'
+import { ALONE, type Order } from '../../../machine/stream/journal/cell.ts'
+import {
+  type CellKind,
+  type Ending,
+  SHORT_VALUE_BYTES,
+} from '../../../machine/stream/journal/format.ts'
 import { isTransient, reasonOf, type Word } from '../commands.ts'
-import { itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
+import { bytesIn, itemsOf, NO_BYTES, numberIn, textIn } from '../replies.ts'
 import type { Attempt, CancelReason, CellUse, CellUses } from '../work/attempt.ts'
 import type { LinkHost, QueueLink } from '../work/link.ts'
 import type { Turn } from './branches.ts'
@@ -29,6 +33,7 @@ import type { CellCommand, CellSender } from './cell-sender.ts'
 export const FULL_RETRY_MS: Ms = 250
 /** Approximate memory of a request, and of a child, beside its data. */
 const REQUEST_BYTES = 512
+const ALONE_WORD = endingWord(ALONE, NO_BYTES)
 
 /** Repeating the command would not help, but a later attempt of the job may succeed. */
 const PASSING_REASONS: readonly ErrorCode[] = [
@@ -143,7 +148,8 @@ export class CellCall implements CellCommand {
 
   /** Calls `next` when the function's result or error may end the call. It gets the order to store, if any. */
   afterFunction(next: (order: Order | null) => void): void {
-    const takeTurn = (order: Order | null): void => next(this.knowsEndings ? order : null)
+    const takeTurn = (order: Order | null): void =>
+      next(this.knowsEndings ? (order ?? UNORDERED) : null)
     const at = this.host.commands.ports.clock.now()
     if (this.#turn === null) next(null)
     else this.#turn.branches.complete(this.#turn.call, { order: null, at, isWait: false, takeTurn })
@@ -159,16 +165,33 @@ export class CellCall implements CellCommand {
     }
     const [at, , , , rank, after] = itemsOf(items.at(-1))
     const isWait = this.#cellKind !== 'step'
+    const valueBytes = bytesIn(items[1]).length
     const stored = after && { rank: numberIn(rank), after: textIn(after) }
     turn.branches.complete(turn.call, {
       order: stored ?? (isWait ? null : UNORDERED),
       at: at ? numberIn(at) : this.host.commands.ports.clock.now(),
       isWait,
       takeTurn: order => {
-        if (order === null || !this.knowsEndings) next()
+        if (order === ALONE && this.knowsEndings) this.#notePassed(valueBytes)
+        if (order === null || order === ALONE || !this.knowsEndings) next()
         else this.ask(endingWord(order, NO_BYTES), next, 'ordered')
       },
     })
+  }
+
+  /**
+   * The wait has ended alone. Noting that writes its value again, which a full disk may refuse. So a large one has its
+   * own command, and only in a job that has recaps.
+   */
+  #notePassed(valueBytes: number): void {
+    const { attempt, link, name } = this
+    const { commands, open } = link.host
+    const { passed, recap } = attempt.cells as CellUses
+    const cell = [attempt.entry, attempt.delivery, name, 'ordered']
+    const argument = endingWord(ALONE, Buffer.from(String(valueBytes)))
+    if (valueBytes <= SHORT_VALUE_BYTES) passed.push(name)
+    else if (recap !== null)
+      commands.run(['XJOB', 'OPEN', link.key, open.worker, ...cell, argument], () => {})
   }
 
   /** The wait is not over. @param look asks for its cell again */
@@ -187,7 +210,11 @@ export class CellCall implements CellCommand {
   }
 
   #send(): void {
-    this.#knownCount = (this.attempt.cells as CellUses).existingCount
+    const { attempt } = this
+    const { existingCount, passed } = attempt.cells as CellUses
+    for (const name of this.argument === null ? [] : passed.splice(0))
+      this.#sender.add({ attempt, name, kind: 'ordered', argument: ALONE_WORD, done: () => {} })
+    this.#knownCount = existingCount
     this.#sentAt = this.host.commands.ports.clock.monotonic()
     this.#sender.add(this)
   }

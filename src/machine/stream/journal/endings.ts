@@ -4,13 +4,13 @@
 //
 //   result    a step's result
 //   caught    the error of a step, or without a value that of a set of children
-//   ordered   a wait that is complete
+//   ordered   a wait that is complete. The value may be the size of a large signal, which needs room again
 //   rethrown  the error has ended the attempt, so the step or the failed children may run again
 //   outlasted the attempt has failed with another error
 //   late      another branch has made a call `rank` ms after this wait has parked the job; this needs no lease
 
 import type { Ms } from '../../../base/types.ts'
-import { type Cell, type Order, stateOf } from './cell.ts'
+import { type Cell, isAlone, type Order, stateOf } from './cell.ts'
 import { type Ending, NAME_BYTES_MAX } from './format.ts'
 import type { Journal } from './journal.ts'
 
@@ -37,6 +37,10 @@ export function endsStep({ word, value }: GivenEnding): boolean {
   return word === 'result' || (word === 'caught' && value !== '')
 }
 
+export function rewrittenBytesOf(given: GivenEnding | null): number {
+  return given?.word === 'ordered' && /^\d{1,9}$/.test(given.value) ? Number(given.value) : 0
+}
+
 /** Whether the cell is that of a step whose error was rethrown. Its function must run again. */
 export function isForgotten({ kind, endedAt }: Cell): boolean {
   return kind === 'step' && endedAt === 0
@@ -46,7 +50,7 @@ export function isForgotten({ kind, endedAt }: Cell): boolean {
 export function endStep(journal: Journal, cell: Cell, given: GivenEnding, now: Ms): void {
   cell.record.result = given.value
   cell.endedAt = now
-  cell.order = given.order.after === '' ? null : given.order
+  cell.order = given.order
   cell.isCaught = given.word === 'caught'
   journal.row.hasErrors ||= cell.isCaught
 }
@@ -54,7 +58,8 @@ export function endStep(journal: Journal, cell: Cell, given: GivenEnding, now: M
 /** Takes an ending that brings no value. The caller writes the cell. @returns whether it has changed */
 export function amend(journal: Journal, cell: Cell, { word, order }: GivenEnding): boolean {
   if (word === 'ordered') {
-    if (cell.kind === 'step' || cell.endedAt === 0 || cell.order !== null) return false
+    const isNews = cell.order === null || (isAlone(cell.order) && !isAlone(order))
+    if (cell.kind === 'step' || cell.endedAt === 0 || !isNews) return false
     cell.order = order
   } else if (word === 'caught') {
     if (cell.isCaught || stateOf(cell) !== 'failed') return false
