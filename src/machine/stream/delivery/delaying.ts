@@ -1,15 +1,13 @@
 // Puts a delayed or recurring entry into `{key}:later`.
 
-import { JOBS_LEVEL, OWN_KEYS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { type ErrorReply, fail } from '../../replies/reply.ts'
 import type { Stream } from '../stream.ts'
 import type { StreamId } from '../stream-id.ts'
-import { tenantOf } from '../tenants/names.ts'
-import { markOf, NO_MARK } from './arrival-turns.ts'
 import { UNPLANNED } from './deadlines.ts'
-import { deliveryOf } from './due-entries.ts'
+import { deliveryOf, markAt } from './due-entries.ts'
 import { areEqual, type EntryFields, type Notes, readNotes, withNotes } from './notes.ts'
 import type { DeliveryStep } from './step.ts'
 import { append, remove } from './target.ts'
@@ -91,7 +89,7 @@ export function delay(later: DeliveryStep, delayed: Delayed): StreamId | ErrorRe
   if (every !== null) notes.set('@name', every.name).set('@rule', every.rule)
   if (delayed.skips) notes.set('@last', before?.notes?.get('@last') ?? '0-0')
   const id = append(later, withNotes(fields, notes))
-  ends.set(id, at, 'arrives', later.at.level < OWN_KEYS_LEVEL ? NO_MARK : markOf(tenantOf(fields)))
+  ends.set(id, at, 'arrives', markAt(later.at.level, fields))
   if (every !== null) ends.name({ name: nameOf(key, every.name), id })
   return id
 }

@@ -2,7 +2,7 @@
 // and arrives in its stream. A recurring one arrives as a copy, and waits again.
 
 import { Argv } from '../../../base/argv.ts'
-import { JOBS_LEVEL } from '../../../base/level.ts'
+import { JOBS_LEVEL, type Level, OWN_KEYS_LEVEL } from '../../../base/level.ts'
 import { limits } from '../../../base/limits.ts'
 import type { Ms } from '../../../base/types.ts'
 import { isError } from '../../command.ts'
@@ -14,11 +14,21 @@ import { isReplaced } from '../jobs/transitions.ts'
 import type { Stream, StreamEntry } from '../stream.ts'
 import { compareIds, formatId, type StreamId } from '../stream-id.ts'
 import { admit, refilledAs, waitsInBacklog } from '../tenants/arrivals.ts'
+import { tenantOf } from '../tenants/names.ts'
+import { markOf, NO_MARK } from './arrival-turns.ts'
 import { expiredKeyOf, laterKeyOf, noCompanion } from './companions.ts'
 import { type End, type EndKind, UNPLANNED } from './deadlines.ts'
 import { REFUSED_RETRY_MS } from './failing.ts'
 import { PENDING_BYTES } from './growth.ts'
-import { asArgv, bytesOfWords, type Noted, numberOf, readNotes, withNotes } from './notes.ts'
+import {
+  asArgv,
+  bytesOfWords,
+  type EntryFields,
+  type Noted,
+  numberOf,
+  readNotes,
+  withNotes,
+} from './notes.ts'
 import { intervalOf, isValidInterval, nextByInterval, TIME_MAX } from './recurrence.ts'
 import { trimAndReschedule } from './reschedule.ts'
 import type { DeliveryStep } from './step.ts'
@@ -47,6 +57,11 @@ export function deliveryOf(stream: Stream): StreamDelivery {
 
 export function setEnd(stream: Stream, id: StreamId, at: Ms, kind: EndKind): void {
   deliveryOf(stream).ends.set(id, at, kind)
+}
+
+/** The mark for the end of a delayed entry with these fields. */
+export function markAt(level: Level, fields: EntryFields): number {
+  return level < OWN_KEYS_LEVEL ? NO_MARK : markOf(tenantOf(fields))
 }
 
 /** Whether the TTL of the entry `id` is over. */
@@ -231,13 +246,14 @@ function recur(
 
 /** Sets the next occurrence of a recurring entry, also in its note. */
 export function plan(
-  { state, key, stream }: DeliveryStep,
+  { state, key, stream, at: { level } }: DeliveryStep,
   id: StreamId,
   noted: Noted,
   at: Ms,
 ): void {
   const notes = new Map(noted.notes).set('@at', String(at))
   stream.rewrite(id, asArgv(withNotes(noted.own, notes)))
-  setEnd(stream, id, at, 'arrives')
+  // A schedule from an earlier level gets its mark here, or each of its occurrences would hold up the turns.
+  deliveryOf(stream).ends.set(id, at, 'arrives', markAt(level, noted.own))
   noteUnannounced(state, key)
 }

@@ -78,6 +78,19 @@ test('no job passes one that an earlier level has delayed, which may be of its o
   )
 })
 
+test('a schedule from an earlier level holds up no turns once it has recurred', () => {
+  const q = new TenantQueue()
+  q.level = OWN_KEYS_LEVEL - 1
+  q.define().add('old', 'data 0', 'EVERY tick 2000')
+  q.level = OWN_KEYS_LEVEL
+  q.pass(2_000)
+  assert.equal(q.drain().length, 1)
+  q.flood('big', FLOOD, 'DELAY 1000')
+  q.add('small', 'data 0', 'DELAY 3000')
+  const arrived = arrivalsUntil(q, 'small')
+  assert.ok(arrived <= STEP, `it arrived after ${arrived} others`)
+})
+
 test('a job does not pass one of its tenant that was added behind the search', t => {
   t.after(useSmallWindows({ jobs: 10_000, crowd: 1_200 }))
   const q = new TenantQueue().define()
