@@ -49,8 +49,17 @@ export class KeptWalk {
     this.#slots = trackers.map(({ keyspace }) => keyspace.states.visible)
   }
 
-  /** @param after beyond the cursor of the last call @returns null: only a new walk can tell */
-  page(after: Place, count: number, trackers: readonly ShardTracker[]): Walk | null {
+  /**
+   * @param after beyond the cursor of the last call
+   * @param keyOf the key that a record stands for now, if the listing has it
+   * @returns null: only a new walk can tell
+   */
+  page(
+    after: Place,
+    count: number,
+    trackers: readonly ShardTracker[],
+    keyOf: (record: QueueRecord, tracker: ShardTracker) => string | null,
+  ): Walk | null {
     const placed = this.#placed
     if (trackers.some(({ keyspace }, i) => keyspace.states.visible !== this.#slots[i])) return null
     while (this.#next < placed.length && byPlace(placed[this.#next] as Place, after) <= 0)
@@ -58,9 +67,13 @@ export class KeptWalk {
     const candidates: Candidate[] = []
     for (let i = this.#next; i < placed.length && candidates.length < count; i += 1) {
       const each = placed[i] as (typeof placed)[number]
-      const record = each.tracker.keyspace.recordOf(each.recordKey)
-      if (record !== null && isQueue(each.tracker.keyspace, record))
-        candidates.push({ ...each, record })
+      const { key, recordKey, tracker } = each
+      // A queue that had only delayed jobs may have its own stream by now.
+      const record = [...new Set([key, recordKey])]
+        .map(name => tracker.keyspace.recordOf(name))
+        .filter(found => found !== null && isQueue(tracker.keyspace, found))
+        .find(found => keyOf(found, tracker) === key)
+      if (record !== undefined) candidates.push({ ...each, record })
     }
     const isEnough = candidates.length === count || placed.length < walkLimits.keysMax
     return isEnough ? { ...this.#rest, candidates } : null

@@ -314,7 +314,7 @@ function* walkFor(
   partContext: PartContext,
 ): Sliced<Walk> {
   const { pattern, type, sort, after, job, keys } = query
-  const { context, visibility, database, trackers } = partContext
+  const { context, visibility, database, trackers, now } = partContext
   // One more tells whether there is another page.
   const count = query.count + 1
   if (keys !== undefined) {
@@ -326,7 +326,9 @@ function* walkFor(
   const shards = trackers.map(({ id }) => id)
   const id = JSON.stringify([pattern, type, sort, job, visibility.id, database, shards])
   const listing = context.queues.keptWalks.beginPage(id, after)
-  const kept = listing?.walk?.page(listing.after, count, trackers)
+  const kept = listing?.walk?.page(listing.after, count, trackers, (record, tracker) =>
+    listedCount(record) > 0 ? null : listedKeyOf(query, record, tracker, now),
+  )
   if (kept) {
     yield* walkOf(query, count, kept.lists, shares, partContext)
     return kept

@@ -54,6 +54,29 @@ test('a listing leaves out what was deleted meanwhile, and goes on behind it', t
   )
 })
 
+test('a listing leaves out a key that has expired or changed its type meanwhile', t => {
+  const { rig } = filled(t)
+  const change = (): void => {
+    rig.run('DEL q150', 'RPUSH q150 item', 'PEXPIRE q160 1')
+    rig.clock.advance(2)
+  }
+  assert.deepEqual(
+    listed(rig, 'TYPE jobs', n => n === 2 && change()),
+    NAMES.filter(name => name !== 'q150' && name !== 'q160'),
+  )
+})
+
+test('a queue that had only delayed jobs stays in a listing when it gets its stream', t => {
+  const { rig } = filled(t)
+  rig.run('XADD q150d DELAY 60000 * data 1')
+  const change = (): void =>
+    rig.run('XJOB DEFINE q150d {}', 'XADD q150d * data 1', 'DEL {q150d}:later')
+  assert.deepEqual(
+    listed(rig, 'TYPE jobs', n => n === 2 && change()),
+    [...NAMES, 'q150d'].sort(),
+  )
+})
+
 test('a new listing, a repeated page and a late page all see a new queue', t => {
   const { rig } = filled(t)
   const second = `COUNT 5 AFTER ${rig.queues('COUNT 5').next}`
