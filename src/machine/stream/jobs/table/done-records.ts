@@ -37,15 +37,32 @@ export const WHOLE_TABLE: Stretch = { ofCopies: false, first: MIN_ID, last: MAX_
  * @returns the part of `wanted` that the bounds have allowed
  */
 export function doneRecordsIn(
-  { stream, index }: JobTable,
+  table: JobTable,
   wanted: Stretch,
   found: DoneJob[],
   pageJobs: number,
 ): Stretch {
+  if (equalIds(wanted.first, MIN_ID) && !wanted.ofCopies && found.length === 0) {
+    const read = readBatch(
+      table,
+      wanted,
+      found,
+      Math.max(BATCH_RECORDS_MIN, RECORDS_A_JOB * pageJobs),
+    )
+    // Small batches would pass the records of many waiting jobs in as many empty pages.
+    if (found.length > 0) return read
+  }
+  return readBatch(table, wanted, found, BATCH_RECORDS_MAX)
+}
+
+function readBatch(
+  { stream, index }: JobTable,
+  wanted: Stretch,
+  found: DoneJob[],
+  most: number,
+): Stretch {
   const { runs } = stream
   const last = compareIds(wanted.last, stream.topId()) < 0 ? wanted.last : stream.topId()
-  const isInOrder = equalIds(wanted.first, MIN_ID) && !wanted.ofCopies && found.length === 0
-  const most = isInOrder ? Math.max(BATCH_RECORDS_MIN, RECORDS_A_JOB * pageJobs) : BATCH_RECORDS_MAX
   const bounds = { count: most, bytesMax: BATCH_BYTES_MAX }
   let [first, count, bytes] = [laterId(wanted.first, stream.firstId()), 0, 0]
   stream.foresee({ from: first, to: last, ...bounds, isReverse: true })

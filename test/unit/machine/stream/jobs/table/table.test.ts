@@ -290,6 +290,15 @@ test('done jobs are listed newest first across batches, and copies of the sweep 
   assert.deepEqual(q.done(900, 'NEWEST'), expected.toReversed())
 })
 
+test('the newest done jobs need few pages behind the records of many waiting jobs', t => {
+  const q = new TableQueue('behind', 0)
+  fill(q, 'done', 300, DAY)
+  for (let i = 0; i < 3_000; i += 1) q.add(`w${i}`, { ms: DAY })
+  const pages = t.mock.method(q, 'run')
+  assert.equal(q.done(100, 'NEWEST').length, 300)
+  assert.ok(pages.mock.callCount() <= 4, `${pages.mock.callCount()} pages`)
+})
+
 test('DUMP and RESTORE keep a table whole, and other streams stay what they are', t => {
   t.after(useSmallTables())
   const q = new TableQueue()
