@@ -4,7 +4,12 @@
 // queue. A queue whose name has another form, at the check or by the time its keys arrive, is reshaped at the end.
 
 import { Writer } from '../../base/bytes.ts'
-import { LIVE_RESTORE_LEVEL, SHARED_QUEUES_LEVEL, TENANTS_LEVEL } from '../../base/level.ts'
+import {
+  LIVE_RESTORE_LEVEL,
+  OWN_KEYS_LEVEL,
+  SHARED_QUEUES_LEVEL,
+  TENANTS_LEVEL,
+} from '../../base/level.ts'
 import { partitionKeysOf } from '../../base/partitions.ts'
 import type { Load, Mark } from '../../load/load.ts'
 import { backlogGaps } from '../../load/target.ts'
@@ -352,6 +357,7 @@ export class Sender {
     const part = this.#part
     const { level } = this.#target
     if (value instanceof Stream && level < SHARED_QUEUES_LEVEL) forgetRepeats(value)
+    if (value instanceof Stream && level < OWN_KEYS_LEVEL) value.delivery?.ends.forgetMarks()
     const cut = value instanceof Stream ? value.cut(level) : value.cut()
     cut.inline?.()
     // The shard may search the whole queue for the jobs that must make way (taking-back.ts).

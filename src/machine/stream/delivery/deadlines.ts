@@ -228,6 +228,14 @@ export class Ends {
     return true
   }
 
+  /** Prepares the ends from a backup for a cluster below OWN_KEYS_LEVEL, which refuses marks. */
+  forgetMarks(): void {
+    for (const id of this.until(UNPLANNED, this.size)) {
+      const { at, kind, mark } = this.of(id) as End
+      if (mark !== NO_MARK) this.set(id, at, kind, NO_MARK)
+    }
+  }
+
   /** Adds a row of `cut`. @returns what is wrong with it, or null */
   adopt(
     id: StreamId,

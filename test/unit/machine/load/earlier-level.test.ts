@@ -1,8 +1,8 @@
-// A queue of SHARED_QUEUES_LEVEL is loaded into a shard below that level, which may have replicas of release 0.4.
+// A queue is loaded into a shard of an earlier level, which may have replicas of an earlier release.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SHARED_QUEUES_LEVEL } from '../../../../src/base/level.ts'
+import { OWN_KEYS_LEVEL, SHARED_QUEUES_LEVEL } from '../../../../src/base/level.ts'
 import { forgetRepeats } from '../../../../src/machine/stream/delivery/seeking.ts'
 import { LoadingShard, storedKey, storedOf } from './loading-shard.ts'
 
@@ -38,3 +38,20 @@ for (const [what, lines, flaw] of [
     assert.ok(load(EARLIER, storedOf({ type: 'stream', cut: () => stream.cut(EARLIER) })).has)
   })
 }
+
+test('an earlier level refuses the marks of delayed entries as release 0.6 does, and a restore leaves them out', () => {
+  const source = new LoadingShard(OWN_KEYS_LEVEL)
+  source.lines('XADD q DELAY 1000 * data 1', 'XADD q EVERY tick 1000 * data 2 @tenant acme')
+  const later = source.machine.keyspace.inspect('{q}:later')
+  const load = () => {
+    const target = new LoadingShard(OWN_KEYS_LEVEL - 1)
+    target.begin()
+    const stored = storedOf({ type: 'stream', cut: () => later.cut(OWN_KEYS_LEVEL - 1) })
+    const reply = target.put(storedKey('{q}:later', stored))
+    return { reply, ends: target.machine.keyspace.inspect('{q}:later')?.delivery.ends }
+  }
+  assert.match(String(load().reply), /an end has a kind and a time/)
+  later.delivery.ends.forgetMarks()
+  const { ends } = load()
+  assert.deepEqual([ends.size, ends.recurringCount], [2, 1])
+})
