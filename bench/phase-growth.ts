@@ -1,4 +1,4 @@
-// Work grows no faster than the job: lists and counts at two sizes, and a delayed job behind a flood.
+// Work grows no faster than the job: lists and counts at two sizes, a loop of steps, and a delayed job behind a flood.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, connect } from '../src/client/index.ts'
@@ -7,9 +7,10 @@ import { LocalCluster } from '../test/chaos/cluster.ts'
 import type { Context } from './bench-context.ts'
 import { expectCount } from './contender.ts'
 import { LISTS } from './growth-lists.ts'
+import { measureStepLoop } from './growth-steps.ts'
 import { MIB } from './history-plan.ts'
 import { DATA } from './job-loads.ts'
-import { cpuSeconds, untilCalm } from './processes.ts'
+import { cpuMs, untilCalm } from './processes.ts'
 import { makeRow, most } from './report.ts'
 import { ratios } from './statistics.ts'
 
@@ -21,7 +22,7 @@ const FACTOR = 10
 const COST_FACTOR_MAX = 13
 /** The time for adding one job of a flood, which has to be there before it is due. */
 const ADD_MS = 0.1
-/** A call is repeated for this part of a round, since CPU time comes in steps of 10 ms. */
+/** A short call is repeated for this part of a round, so that one pause does not decide its cost. */
 const ROUND_SHARE = 1 / 6
 
 export async function growthPhase(context: Context): Promise<void> {
@@ -36,6 +37,7 @@ export async function growthPhase(context: Context): Promise<void> {
     }
   }
   await onCluster(context, (_, client) => delayedBehindFlood(context, client, flood))
+  await measureStepLoop(context)
 }
 
 function onCluster(
@@ -61,7 +63,7 @@ async function costsOf(
     await using cleanup = new AsyncDisposableStack()
     const calls = await fill({ cluster, client, size, cleanup })
     const pids = cluster.nodes.map(({ pid }) => pid)
-    const spentMs = (): number => pids.reduce((ms, pid) => ms + 1_000 * cpuSeconds(pid), 0)
+    const spentMs = (): number => pids.reduce((ms, pid) => ms + cpuMs(pid), 0)
     const elections = (): number =>
       cluster.nodes.flatMap(({ log }) => log.match(/the shard has a new leader/g) ?? []).length
     const electionsBefore = elections()

@@ -1,8 +1,10 @@
 // Decides what becomes of each key in the target, which may have a key of that name.
 
+import { Refused } from '../../base/errors.ts'
 import {
   JOIN_LEVEL,
   JOURNAL_LEVEL,
+  OWN_KEYS_LEVEL,
   PARTITIONS_LEVEL,
   TABLE_LEVEL,
   TENANTS_LEVEL,
@@ -47,6 +49,7 @@ const IS_OLDER =
 const NO_TABLES = `a table of job ids needs cluster version ${TABLE_LEVEL}. Until you have upgraded the target and restored again, these ids can be added a second time, and their jobs are not found by them`
 const NO_TENANTS = `a queue with tenants needs cluster version ${TENANTS_LEVEL}. Upgrade the target, and restore again`
 const NO_JOURNALS = `jobs with steps, sleeps, signals or children need cluster version ${JOURNAL_LEVEL}. Upgrade the target, and restore again`
+const NO_OWN_KEYS = `needs cluster version ${OWN_KEYS_LEVEL} for its ordering keys or its paused tenants. Upgrade the target, and restore again`
 const TABLE_IS_OLDER =
   'the live table of job ids began before that of the backup, so the old ids cannot go in front. Let the jobs of its queue finish, delete the queue and restore again'
 
@@ -102,6 +105,12 @@ function omitted(key: PastKey, why: string, name = key.record.key): Placed {
   return { ...fated(key, 'omitted'), omission: { database: key.database, name, why } }
 }
 
+function needsOwnKeys(value: PastKey['record']['value']): boolean {
+  if (!(value instanceof Stream)) return false
+  const hasWide = value.groups.managed.some(([, { management }]) => management?.lanes?.hasWide)
+  return hasWide || value.queue?.tenants?.pausesAll === true
+}
+
 /** @returns null: the target can have such a key */
 function misfitOf(key: PastKey, { hasSlots, level }: Target): Placed | null {
   const { database, queue, backlog, record } = key
@@ -115,6 +124,9 @@ function misfitOf(key: PastKey, { hasSlots, level }: Target): Placed | null {
   const needsCells = hasJournals(record.value) || key.journals !== undefined || isCellTable(record)
   if (level < JOURNAL_LEVEL && needsCells) return omitted(key, NO_JOURNALS, queue?.name)
   if (level < TABLE_LEVEL && isTable(key.record.value)) return omitted(key, NO_TABLES)
+  // Without its stream the ids of such a queue would name no jobs, so it cannot just be left out.
+  if (level < OWN_KEYS_LEVEL && needsOwnKeys(record.value))
+    throw new Refused(`the queue ${spellKey(Buffer.from(record.key, 'latin1'))} ${NO_OWN_KEYS}`)
   if (!hasSlots || database === 0) return null
   const why = `it is in database ${database}, and a cluster with slots has only 0. Restore it into a cluster without slots`
   return omitted(key, why, queue?.name)

@@ -499,6 +499,20 @@ test('a cluster that is too old gets neither the queue nor its backlogs', t => {
     assert.match(`${omission.name}: ${omission.why}`, /^q: a queue with tenants needs .* 16/)
 })
 
+test('a target of release 0.6 refuses a queue with newer lanes or a newer pause, and names it', () => {
+  const check = (q: Queue) => () => [...placed(q.keys(), { level: TENANTS_LEVEL, keys: 0 }, null)]
+  const [ordered, paused] = [new Queue(), new Queue()]
+  for (const q of [ordered, paused]) {
+    q.lines('XJOB DEFINE q {}')
+    q.add('x', 'a', 1, 'o')
+    check(q)()
+  }
+  ordered.read('q', 1)
+  paused.lines('XJOB DEFINE q {"tenants":{"paused":true}}')
+  for (const q of [ordered, paused])
+    assert.throws(check(q), /the queue q needs cluster version 17 /)
+})
+
 test('DUMP, COPY and RENAME keep the lines, the running jobs and the limits', t => {
   t.after(useSmallWindows())
   for (const way of ['DUMP', 'COPY', 'RENAME']) {
