@@ -144,7 +144,11 @@ export class OpenRequests<R> {
             mustWait: () => isApplying() || machine.grants?.isFlooded() === true,
             onFired: (requester, commands) => this.#onAlarmsFired(requester, commands),
           })
-    this.#stalls = this.#alarms && new StallWatch(clock, raft, options.inDoubtAfter)
+    const log = {
+      applied: (): Index => raft.applied,
+      end: (): Index => raft.lastIndex + Math.min(this.#buffer.size, 1),
+    }
+    this.#stalls = this.#alarms && new StallWatch(clock, log, options.inDoubtAfter)
     this.#deposed = new DeposedLeader(
       clock,
       options.inDoubtAfter,

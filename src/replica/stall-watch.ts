@@ -15,7 +15,8 @@ const GRACE_MS_MAX: Ms = 5_000
 /** A stall that goes on is told again once it has grown by this much. */
 const NEWS_MS: Ms = 250
 
-type Log = { readonly applied: Index; readonly lastIndex: Index }
+/** Commands that wait to be proposed count as one more entry. */
+type Log = { applied(): Index; end(): Index }
 
 /** Its times are monotonic. */
 export class StallWatch {
@@ -50,14 +51,14 @@ export class StallWatch {
   look(): Ms {
     const now = this.#clock.monotonic()
     const from = Math.min(this.#lookedAt, this.#awaited?.since ?? now)
-    const { applied, lastIndex } = this.#log
+    const [applied, end] = [this.#log.applied(), this.#log.end()]
     if (now - from > this.#limitMs) {
       const until = now + Math.min(Math.max(now - from, GRACE_MS_MIN), GRACE_MS_MAX)
       const earlier = this.#recent.filter(each => each.from !== from && each.until > from)
       this.#recent = [...earlier, { from, until }]
     }
-    if (applied >= (this.#awaited?.index ?? 0))
-      this.#awaited = applied < lastIndex ? { index: lastIndex, since: now } : null
+    if (applied >= Math.min(end, this.#awaited?.index ?? 0))
+      this.#awaited = applied < end ? { index: end, since: now } : null
     this.#lookedAt = now
     return now
   }

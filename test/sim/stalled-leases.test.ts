@@ -4,11 +4,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STALL_LEVEL } from '../../src/base/level.ts'
 import { done } from './job-callers.ts'
-import { Site } from './job-site.ts'
+import { jobOf, Site } from './job-site.ts'
 
 const LEASE_MS = 2_000
 const OPEN = {
-  concurrency: 2,
+  concurrency: 3,
   settings: { leaseMs: LEASE_MS, backoffMs: [0, 0], maxDeliveries: 9 },
 }
 
@@ -65,11 +65,14 @@ for (const [name, stall, knobs] of STALLS)
     const { site, healthy, story } = begin(name, knobs)
     const { term } = site.leaders[0]
     const end = stall(site)
-    site.pass(4 * LEASE_MS)
+    site.pass(3 * LEASE_MS)
+    // The read that gets this job has a time at which both leases would be over.
+    site.begin('add', { jobs: [jobOf({ data: '"late"' })] })
+    site.pass(LEASE_MS)
     end()
-    site.until('the job of the dead worker is back', () => healthy.jobs.length > 1, 5_500)
+    site.until('the job of the dead worker is back', () => healthy.jobs.length > 2, 5_500)
     site.pass(2 * LEASE_MS)
-    assert.deepEqual(story(), STORY)
+    assert.deepEqual(story(), STORY.toSpliced(1, 0, '"late" 1'))
     assert.equal(site.leaders[0].term, term)
     healthy.finishAll(healthy.jobs, done())
     site.pass(500)
