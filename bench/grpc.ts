@@ -110,6 +110,10 @@ class InstantBroker implements BrokerPort<BrokerClient> {
   }
 
   disconnect(): void {}
+  untilSubscriptionsKnown(): null {
+    return null
+  }
+
   setUnreadBytes(): void {}
   onFlush(listener: () => void): void {
     this.#listeners.push(listener)

@@ -21,7 +21,7 @@ const QUICK = { size: 100, flood: 5_000 }
 const FACTOR = 10
 const COST_FACTOR_MAX = 13
 /** The time for adding one job of a flood, which has to be there before it is due. */
-const ADD_MS = 0.1
+const ADD_MS = 0.25
 /** A short call is repeated for this part of a round, so that one pause does not decide its cost. */
 const ROUND_SHARE = 1 / 6
 

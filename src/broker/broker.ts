@@ -53,6 +53,7 @@ import { shortages } from './memory/shortage.ts'
 import { NoSlots } from './no-slots/no-slots.ts'
 import type { BrokerPorts, ProducerMark, Shard } from './ports.ts'
 import { ChannelOwners } from './pubsub/channel-owners.ts'
+import type { PeerWait } from './pubsub/confirmations.ts'
 import { KeyspaceEvents } from './pubsub/keyspace-events.ts'
 import { PubSub } from './pubsub/pubsub.ts'
 import { Queues, type QueuesPorts } from './queue-monitor/queues.ts'
@@ -409,6 +410,11 @@ export class Broker {
   /** For servers: `bytes` wait now for the session's client to read them. The client may be cut off for it. */
   setUnreadBytes(session: Session, bytes: number): void {
     session.unread.hold(bytes)
+  }
+
+  /** For servers: see `PubSub.untilKnown`. */
+  untilSubscriptionsKnown(): PeerWait | null {
+    return this.pubsub.untilKnown()
   }
 
   /** The client is gone: its waits end, and it gets no more replies. */

@@ -54,7 +54,6 @@ export type ReplicaPort = Pick<
     // Absent: its slots never move.
     Partial<Pick<OpenRequests<Reply>, 'slots' | 'adopt'>> &
     // Absent: its disk never fills.
-    Partial<Pick<OpenRequests<Reply>, 'allot'>> &
     // Absent: no write waits.
     Partial<Pick<OpenRequests<Reply>, 'blockedOn'>>
 }

@@ -281,10 +281,10 @@ export interface CommandFunctions<A> {
    */
   lean?(argv: Argv, shortage: () => Shortage | null): Argv | null
   /**
-   * The bytes that a command without `denyoom` would store, although it frees less. A full disk takes them only from
-   * the upper part of its reserve (control/disks/full-disks.ts). Called only then.
+   * The bytes that the command stores for a job that has to finish. A full disk takes them from the upper part of its
+   * reserve (control/disks/full-disks.ts). Called only then. Null: `denyoom` decides, as for other commands.
    */
-  stores?(state: Keyspace, argv: Argv): number
+  stores?(state: Keyspace, argv: Argv): number | null
   /**
    * Returns the command with a limit of about `bytes` for its reply, if it has none and the client can
    * fetch the rest later; null: no change. Called before the command is proposed, so that all replicas

@@ -171,10 +171,11 @@ export class OpenRequests<R> {
     return this.isPeerDiskFull || this.#machine.lacksDisk?.() === true ? 'peer-disk-full' : null
   }
 
-  /** If a disk is full, takes what a command stores from `diskAllowance`. @returns null: it may be proposed */
-  allot(bytesOf: () => number): ReplicaRefusal | null {
-    const full = this.#fullDisk
-    const bytes = full === null ? 0 : bytesOf()
+  /** Whether a full disk refuses the command. If not, what it stores is taken from `diskAllowance`. */
+  #lacksDisk(grows: boolean, stores?: () => number | null): ReplicaRefusal | null {
+    const full = grows || stores ? this.#fullDisk : null
+    const bytes = full === null ? null : (stores?.() ?? null)
+    if (bytes === null) return grows ? full : null
     if (bytes > 0 && this.diskAllowance <= 0) return full
     this.diskAllowance -= bytes
     return null
@@ -184,6 +185,7 @@ export class OpenRequests<R> {
    * Takes a command for the next entry. Its bytes are copied at once, unless they last (`Argv.isLasting`).
    *
    * @param grows whether it may enlarge the state (refused when the disk is nearly full)
+   * @param stores see `CommandSpec.stores`
    * @returns null: it is taken, and `requester` is answered exactly once for `tag`
    */
   propose(
@@ -192,11 +194,12 @@ export class OpenRequests<R> {
     argv: Argv,
     producer: ProducerMark | null,
     grows: boolean,
+    stores?: () => number | null,
   ): ReplicaRefusal | null {
     if (!this.#leadership.isOurs || this.#isStopped) return 'not-leader'
     if (!fitsEntry(argv)) return 'too-large'
     if (this.#stall !== null) return this.#stall
-    const full = grows ? this.#fullDisk : null
+    const full = this.#lacksDisk(grows, stores)
     if (full !== null) return full
     if (this.#proposals.bytes + this.#buffer.bytes > this.#options.openBytesMax) return 'overloaded'
     this.pops?.proposing(requester, argv)

@@ -16,6 +16,7 @@ import type { JobService } from '../broker/jobs/job-service.ts'
 import type { RunningWorkers } from '../broker/jobs/running-workers.ts'
 import type { ManagedGroup } from '../broker/managed-group.ts'
 import type { ProducerMark } from '../broker/ports.ts'
+import type { PeerWait } from '../broker/pubsub/confirmations.ts'
 import type { ByteBudget } from '../broker/sessions/byte-budget.ts'
 import type { Intake } from '../broker/sessions/intake.ts'
 import type { OutputLimits } from '../broker/sessions/output-limits.ts'
@@ -87,6 +88,8 @@ export interface BrokerPort<S = unknown> {
   disconnect(session: S): void
   /** How many bytes the session's client has not read yet. Beyond a limit it is cut off. */
   setUnreadBytes(session: S, bytes: number): void
+  /** @returns null: the other nodes know all channels and patterns that have subscribers here */
+  untilSubscriptionsKnown(): PeerWait | null
   /** Changes nothing, so it may be called within `answer`. @returns null: plain, missing, or not on this node */
   managedGroup(key: string, group: string, database: Database): ManagedGroup | null
   /** Calls `listener` at the end of each turn. */

@@ -382,3 +382,18 @@ test('a backlog that fills the disks is drained at once if its results are small
   story.until('all have room', () => story.running.every(id => !story.node(id).storage.full))
   story.mendAndEnd()
 })
+
+test('full disks take the children of a parent as they take results, and leave room for a deletion', () => {
+  const story = new QueueStory('children')
+  story.fillWith('XADD', LIST, '*', 'v', VALUE)
+  const add = (field: string) => {
+    story.pass(200)
+    return story.follow('XADDMANY', QUEUE, '1', '*', '2', 'data', VALUE, field, 'p')
+  }
+  assert.match(add('note'), /MISCONF/)
+  const isTaken = Array.from({ length: 100 }, () => !add('@parent').includes('MISCONF'))
+  assert.ok(isTaken.includes(true) && !isTaken.slice(-20).includes(true), isTaken.join())
+  assert.equal(story.attempt('DEL', LIST), '1')
+  story.until('all have room', () => story.running.every(id => !story.node(id).storage.full))
+  story.mendAndEnd()
+})

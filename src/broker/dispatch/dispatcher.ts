@@ -492,9 +492,8 @@ export class Dispatcher {
     this.#context.writeTimes.begin(session.replies, position)
     const { requests } = shard.replica
     const { stores } = command.spec
-    const refusal =
-      (stores && requests.allot?.(() => stores(keyspaceOf(shard, argv), argv))) ??
-      requests.propose(session, position, bounded, producer, grows)
+    const stored = stores && (() => stores(keyspaceOf(shard, argv), argv))
+    const refusal = requests.propose(session, position, bounded, producer, grows, stored)
     if (refusal !== null) return this.#router.replicaRefusal(request, refusal)
     if (more > 0) this.#countMore(session, more)
     return null

@@ -10,6 +10,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Ms, NodeId } from '../../base/types.ts'
 import { channelHash } from './channel-hash.ts'
+import { Confirmations, type PeerWait } from './confirmations.ts'
 import type { MatchTime } from './match-time.ts'
 import { PatternIndex } from './pattern-index.ts'
 import type { Publication } from './publication.ts'
@@ -36,6 +37,10 @@ export class Peer {
   mustAsk = false
   /** Version of the peer's subscriptions that was received last; -1 if none. */
   known = -1
+  /** The peer has to be told `known`, since its new subscribers wait for that. */
+  mustConfirm = false
+  /** What the peer has told of this node's version (confirmations.ts). */
+  confirmed: number | null = null
 
   constructor(id: NodeId) {
     this.id = id
@@ -49,6 +54,7 @@ export class Peer {
 export class Peers {
   readonly #subscriptions: SubscriptionTable
   readonly #peers = new Map<NodeId, Peer>()
+  readonly #confirmations = new Confirmations(this.#peers)
   /** How many channels of this node have a hash: two may share one. */
   readonly #hashes = new Map<number, number>()
   /** What changed since the last turn, and whether it has subscribers now. */
@@ -97,6 +103,7 @@ export class Peers {
   /** The link to `peer` broke. If the peer is `gone`, it has no subscriptions until it sends some. */
   lost(peer: Peer, gone: boolean): void {
     peer.up = false
+    peer.confirmed = null
     this.#drop(peer)
     if (!gone) return
     peer.channels.clear()
@@ -135,11 +142,21 @@ export class Peers {
       return false
     } else if (base === version) return false
     peer.known = version
+    peer.mustConfirm = true
     for (const hash of channels) peer.channels.add(hash)
     for (const hash of leftChannels) peer.channels.delete(hash)
     for (const pattern of patterns) peer.patterns.set(pattern, true)
     for (const pattern of leftPatterns) peer.patterns.delete(pattern)
     return true
+  }
+
+  /** @returns null: the peers know all that has subscribers here */
+  untilKnown(now: Ms): PeerWait | null {
+    return this.#confirmations.waitFor(this.#version + Number(this.#hasChanged), now)
+  }
+
+  get #hasChanged(): boolean {
+    return this.#changedChannels.size > 0 || this.#changedPatterns.size > 0
   }
 
   /** Adds a message to the batch of `peer`, unless that is full. */
@@ -159,11 +176,13 @@ export class Peers {
    * @param room bytes that the link to a peer has left for pub/sub
    */
   collect(now: Ms, room: (to: NodeId) => number, send: (to: NodeId, bytes: Buffer) => void): void {
+    this.#confirmations.settle(now)
     const change = this.#takeChange(now)
     for (const peer of this.#peers.values()) {
       if (!peer.up) continue
       const { pubSubBatch, needsUpdate, mustAsk } = peer
-      if (pubSubBatch.length === 0 && change === null && !needsUpdate && !mustAsk) continue
+      const confirms = peer.mustConfirm || change !== null
+      if (pubSubBatch.length === 0 && !confirms && !needsUpdate && !mustAsk) continue
       const left = room(peer.id)
       // The link is idle, so it has copied what was sent before.
       if (left === Number.POSITIVE_INFINITY) pubSubBatch.reclaim()
@@ -178,6 +197,8 @@ export class Peers {
       if (mustAsk) pubSubBatch.requestSubscriptions()
       if (needsUpdate) pubSubBatch.subscriptionUpdate(this.#everything())
       else if (change !== null) pubSubBatch.subscriptionUpdate(change)
+      if (confirms && peer.known > 0) pubSubBatch.confirm(peer.known)
+      peer.mustConfirm = false
       peer.mustAsk = false
       peer.needsUpdate = false
       this.#subscriptionUpdateBytes.add(pubSubBatch.length - before)
@@ -195,7 +216,7 @@ export class Peers {
   /** What changed since the last turn; only the version when it is due; or null. */
   #takeChange(now: Ms): SubscriptionUpdate | null {
     const base = this.#version
-    if (this.#changedChannels.size > 0 || this.#changedPatterns.size > 0) this.#version += 1
+    if (this.#hasChanged) this.#version += 1
     else if (now - this.#versionSentAt < SEND_VERSION_EVERY_MS) return null
     this.#versionSentAt = now
     const change = {

@@ -82,6 +82,12 @@ export class PubSubBatch {
     this.#writer.flag(3, true)
   }
 
+  /** Tells the peer which version of its subscriptions this node knows. */
+  confirm(version: number): void {
+    this.#writer.reserve(OVERHEAD_BYTES)
+    this.#writer.uint(4, version)
+  }
+
   /** The bytes so far, valid until `reclaim` and the `take` after it. The batch is empty again. */
   take(): Buffer {
     const { buffer } = this.#writer
@@ -124,6 +130,8 @@ export interface PubSubBatchReader {
   subscriptionUpdate(subscriptionUpdate: SubscriptionUpdate): void
   /** The sender asks for all subscriptions of this node. */
   subscriptionsRequested(): void
+  /** The sender knows this version of the subscriptions of this node. */
+  subscriptionsConfirmed(version: number): void
 }
 
 /**
@@ -142,7 +150,8 @@ export function readPubSubBatch(
       else if (tag === ((2 << 3) | BYTES)) {
         readPublication(fields, message)
         reader.publication(message)
-      } else if (tag !== ((3 << 3) | VARINT)) fields.skip(tag)
+      } else if (tag === ((4 << 3) | VARINT)) reader.subscriptionsConfirmed(fields.uint())
+      else if (tag !== ((3 << 3) | VARINT)) fields.skip(tag)
       else if (fields.flag()) reader.subscriptionsRequested()
     }
   } catch (error) {

@@ -14,6 +14,7 @@ import type { Counter, Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
 import type { NodeId, Slot } from '../../base/types.ts'
 import { channelHash } from './channel-hash.ts'
+import type { PeerWait } from './confirmations.ts'
 import { MatchTime } from './match-time.ts'
 import { type Peer, Peers } from './peers.ts'
 import { Publication } from './publication.ts'
@@ -217,6 +218,11 @@ export class PubSub implements PubSubBatchReader {
     if (gone) this.#version += 1
   }
 
+  /** @returns null: the other nodes know all channels and patterns that have subscribers here */
+  untilKnown(): PeerWait | null {
+    return this.#peers.untilKnown(this.#ports.clock.monotonic())
+  }
+
   receive(from: NodeId, bytes: Buffer): void {
     this.#from = this.#peers.peer(from)
     try {
@@ -248,7 +254,16 @@ export class PubSub implements PubSubBatchReader {
   /** From a batch: the subscriptions of another node. */
   subscriptionUpdate(subscriptionUpdate: SubscriptionUpdate): void {
     if (this.#from === null) return
-    if (this.#peers.update(this.#from, subscriptionUpdate)) this.#version += 1
+    if (!this.#peers.update(this.#from, subscriptionUpdate)) return
+    this.#version += 1
+    this.#ports.schedule()
+  }
+
+  /** From a batch: another node knows this version of the subscriptions here. */
+  subscriptionsConfirmed(version: number): void {
+    if (this.#from === null || this.#from.confirmed === version) return
+    this.#from.confirmed = version
+    this.#ports.schedule()
   }
 
   /** From a batch: another node asks for all subscriptions of this one. */

@@ -15,8 +15,8 @@ import { type ApplyContext, isError } from '../../command.ts'
 import { command } from '../../commands/command-info.ts'
 import type { Keyspace } from '../../keys/keyspace.ts'
 import { type ErrorReply, fail, invalidStreamId, type Reply } from '../../replies/reply.ts'
-import { type EntryFields, fieldsOf } from '../delivery/notes.ts'
-import { jobIdWord } from '../jobs/format.ts'
+import { type EntryFields, fieldsOf, findValue } from '../delivery/notes.ts'
+import { JOB_FIELDS, jobIdWord } from '../jobs/format.ts'
 import { Stream } from '../stream.ts'
 import { equalIds, MIN_ID, type StreamId } from '../stream-id.ts'
 import { type BatchEntries, entriesOf, measureEntries, numberAt } from './batch-entries.ts'
@@ -129,6 +129,13 @@ function* fieldsIn({ argv, count, head }: Batch): Generator<EntryFields> {
   }
 }
 
+/** A parent cannot finish without its children, so a full disk takes them as it takes results. */
+function childBytesOf(_state: Keyspace, argv: Argv): number | null {
+  const batch = parseBatch(argv)
+  const [first] = isError(batch) ? [] : fieldsIn(batch)
+  return first && findValue(first, JOB_FIELDS.parent) >= 0 ? argv.end - argv.start : null
+}
+
 /** The fields of the last entry. Null: the batch is malformed. */
 export function lastEntryOf(argv: Argv): BatchEntries | null {
   const batch = parseBatch(argv)
@@ -203,5 +210,6 @@ export const xaddmany = command<Batch>('xaddmany', {
   mayRead: (state, argv, { head }) => appendMayRead(state, argv, head),
   forecast: (state, argv, at, batch) =>
     foreseeAppends(state, argv, at, batch.head, batch.count, () => fieldsIn(batch)),
+  stores: childBytesOf,
   apply: applyBatch,
 })

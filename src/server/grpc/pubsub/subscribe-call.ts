@@ -6,6 +6,7 @@
 
 import { status as codes } from '@grpc/grpc-js'
 import type { NodeId, Slot } from '../../../base/types.ts'
+import type { PeerWait } from '../../../broker/pubsub/confirmations.ts'
 import type { Publication } from '../../../broker/pubsub/publication.ts'
 import type { Moved } from '../../../broker/pubsub/subscriber.ts'
 import { OutputGauge } from '../../../broker/sessions/output-limits.ts'
@@ -54,6 +55,7 @@ export class SubscribeCall implements SessionClient, ClientStream {
   /** Subscriptions: to channels and patterns, and to sharded channels. */
   #names = 0
   #shardedNames = 0
+  #peerWait: PeerWait | null = null
   #isGathered = false
   /** The client has sent its last frame. */
   #halfClosed = false
@@ -171,7 +173,20 @@ export class SubscribeCall implements SessionClient, ClientStream {
     if (kind === SubscriptionKind.SUBSCRIPTION_KIND_SHARDED)
       this.#shardedNames = Number(subscriptions)
     else this.#names = Number(subscriptions)
+    if (begins && kind !== SubscriptionKind.SUBSCRIPTION_KIND_SHARDED) this.#awaitPeers()
     this.#sendEvent({ $case: begins ? 'started' : 'ended', value: { kind, name, subscriptions } })
+  }
+
+  /** Holds the next frames back until the other nodes forward their messages for the subscriptions here. */
+  #awaitPeers(): void {
+    const wait = this.#tools.broker.untilSubscriptionsKnown()
+    if (wait === null || wait === this.#peerWait) return
+    this.#peerWait = wait
+    this.#queue.hold()
+    wait.waiters.push(() => {
+      this.#queue.release()
+      this.#gather()
+    })
   }
 
   broken(): void {

@@ -21,6 +21,9 @@ export class SubscriberQueue {
   #first = 0
   #waitingBytes = 0
   #writingBytes = 0
+  #pushedBytes = 0
+  /** `#pushedBytes` at each hold, oldest first. Nothing behind a hold is sent. */
+  readonly #holds: number[] = []
   /** A frame is being sent, perhaps an empty one. */
   isWriting = false
 
@@ -47,11 +50,26 @@ export class SubscriberQueue {
   push(piece: Buffer): void {
     this.#pieces.push(piece)
     this.#waitingBytes += piece.length
+    this.#pushedBytes += piece.length
+  }
+
+  /** What is pushed from now on waits for `release`. */
+  hold(): void {
+    this.#holds.push(this.#pushedBytes)
+  }
+
+  /** Ends the oldest hold. */
+  release(): void {
+    this.#holds.shift()
+  }
+
+  get #freeBytes(): number {
+    return this.#waitingBytes - (this.#pushedBytes - (this.#holds[0] ?? this.#pushedBytes))
   }
 
   /** Sends the next frame, unless one is being sent. @returns whether it did */
   flush(): boolean {
-    if (this.isWriting || this.#waitingBytes === 0) return false
+    if (this.isWriting || this.#freeBytes <= 0) return false
     this.#write(this.#takeFrame())
     return true
   }
@@ -77,10 +95,11 @@ export class SubscriberQueue {
   #takeFrame(): Buffer {
     const pieces = this.#pieces
     const from = this.#first
+    const most = Math.min(FRAME_BYTES_MAX, this.#freeBytes)
     let bytes = 0
     let to = from
     for (let piece = pieces[to]; piece !== undefined; piece = pieces[to]) {
-      if (to > from && bytes + piece.length > FRAME_BYTES_MAX) break
+      if (to > from && bytes + piece.length > most) break
       bytes += piece.length
       to += 1
     }

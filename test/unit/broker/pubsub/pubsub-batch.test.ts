@@ -28,6 +28,7 @@ function read(bytes: Buffer): { readonly said: Said[]; readonly whole: boolean }
     },
     subscriptionUpdate: subscriptionUpdate => said.push({ subscriptionUpdate }),
     subscriptionsRequested: () => said.push({ asked: true }),
+    subscriptionsConfirmed: confirmed => said.push({ confirmed }),
   }
   return { whole: readPubSubBatch(bytes, new Publication(), reader), said }
 }

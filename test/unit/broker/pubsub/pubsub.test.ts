@@ -271,3 +271,45 @@ test('a subscription update that was lost silently is asked for within a second'
   settle([a, b, c])
   assert.deepEqual(ear.heard, ['message news heard'])
 })
+
+/** @returns whether the other nodes are known to have the new subscription */
+function subscribed(node: WiredNode, ear: Ear, name: string): () => boolean {
+  node.pubsub.subscriptions.subscribe('channels', ear.listener, name)
+  const wait = node.pubsub.untilKnown()
+  let isKnown = wait === null
+  wait?.waiters.push(() => {
+    isKnown = true
+  })
+  return () => isKnown
+}
+
+test('a subscription counts as known only when every node would forward its messages', () => {
+  const [a, b, c] = three()
+  const [ear, second] = [new Ear(), new Ear()]
+  const isKnown = subscribed(a, ear, 'news')
+  a.turn()
+  const isSecondKnown = subscribed(a, second, 'news')
+  settle([a, b])
+  assert.deepEqual([isKnown(), isSecondKnown()], [false, false])
+  settle([c, a])
+  assert.deepEqual([isKnown(), isSecondKnown()], [true, true])
+  assert.equal(subscribed(a, new Ear(), 'news')(), true)
+})
+
+test('a node that hangs holds up one subscription for half a second, and one that is down holds up none', () => {
+  const [a, b, c] = three()
+  const isKnown = subscribed(a, new Ear(), 'first')
+  settle([a, b])
+  a.now += 500
+  a.turn()
+  const isNextKnown = subscribed(a, new Ear(), 'second')
+  settle([a, b])
+  assert.deepEqual([isKnown(), isNextKnown()], [true, true])
+  settle([a, b, c])
+  const isLastKnown = subscribed(a, new Ear(), 'third')
+  settle([a, b])
+  assert.equal(isLastKnown(), false)
+  a.pubsub.down(c.id, false)
+  a.turn()
+  assert.equal(isLastKnown(), true)
+})

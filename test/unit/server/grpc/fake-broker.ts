@@ -78,6 +78,10 @@ export class FakeBroker implements BrokerPort<FakeSession> {
     ]),
   }
 
+  untilSubscriptionsKnown(): { waiters: (() => void)[] } | null {
+    return null
+  }
+
   setUnreadBytes(session: FakeSession, bytes: number): void {
     session.left = bytes
   }

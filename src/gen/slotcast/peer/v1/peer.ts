@@ -666,6 +666,8 @@ export interface PubSub {
   publications: Publication[];
   /** Requests all subscriptions of the receiver, because the sender may have missed a change. */
   ask: boolean;
+  /** The version of the receiver's subscriptions that the sender knows. New subscribers wait for it. */
+  confirmed: bigint;
 }
 
 /** The channels and patterns that gained their first subscriber on a node, or lost their last one. */
@@ -3839,7 +3841,7 @@ export const Standing: MessageFns<Standing> = {
 };
 
 function createBasePubSub(): PubSub {
-  return { subscriptions: undefined, publications: [], ask: false };
+  return { subscriptions: undefined, publications: [], ask: false, confirmed: 0n };
 }
 
 export const PubSub: MessageFns<PubSub> = {
@@ -3852,6 +3854,12 @@ export const PubSub: MessageFns<PubSub> = {
     }
     if (message.ask !== false) {
       writer.uint32(24).bool(message.ask);
+    }
+    if (message.confirmed !== 0n) {
+      if (BigInt.asUintN(64, message.confirmed) !== message.confirmed) {
+        throw new globalThis.Error("value provided for field message.confirmed of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.confirmed);
     }
     return writer;
   },
@@ -3893,6 +3901,14 @@ export const PubSub: MessageFns<PubSub> = {
             message.ask = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.confirmed = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3912,6 +3928,7 @@ export const PubSub: MessageFns<PubSub> = {
         ? object.publications.map((e: any) => Publication.fromJSON(e))
         : [],
       ask: isSet(object.ask) ? globalThis.Boolean(object.ask) : false,
+      confirmed: isSet(object.confirmed) ? BigInt(object.confirmed) : 0n,
     };
   },
 
@@ -3926,6 +3943,9 @@ export const PubSub: MessageFns<PubSub> = {
     if (message.ask !== false) {
       obj.ask = message.ask;
     }
+    if (message.confirmed !== 0n) {
+      obj.confirmed = message.confirmed.toString();
+    }
     return obj;
   },
 
@@ -3939,6 +3959,7 @@ export const PubSub: MessageFns<PubSub> = {
       : undefined;
     message.publications = object.publications?.map((e) => Publication.fromPartial(e)) || [];
     message.ask = object.ask ?? false;
+    message.confirmed = (object.confirmed !== undefined && object.confirmed !== null) ? BigInt(object.confirmed) : 0n;
     return message;
   },
 };

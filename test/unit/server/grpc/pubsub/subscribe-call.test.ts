@@ -374,3 +374,31 @@ test('while the broker takes no commands the client is held back, and no command
   assert.equal(broker.asked.length, 3)
   assert.equal(channel.paused, false)
 })
+
+test('a subscription starts only when the other nodes know it, and no later frame passes that event', async () => {
+  const { broker, channel, call, send, change } = begin()
+  const waits = [{ waiters: [] }, { waiters: [] }]
+  broker.untilSubscriptionsKnown = () => waits[0]
+  send({
+    open,
+    changes: [
+      { kind: 3, subscribe: [b('s')] },
+      { kind: 1, subscribe: [b('a'), b('b')] },
+    ],
+  })
+  call.deliver(published('a', 'x', 1).as('message'))
+  broker.untilSubscriptionsKnown = () => waits[1]
+  change({ kind: 2, subscribe: [b('n*')] })
+  const told = []
+  for (const { waiters } of [{ waiters: [] }, ...waits]) {
+    for (const waiter of waiters) waiter()
+    call.flush()
+    await turns()
+    told.push(channel.told.map(text => text.split(' ')[0]).join(' '))
+  }
+  assert.deepEqual(told, [
+    'started',
+    'started started started a=x',
+    'started started started a=x started',
+  ])
+})
