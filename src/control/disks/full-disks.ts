@@ -14,6 +14,7 @@ import type { ShardReports } from '../shard-reports.ts'
 import type { ShardSize } from './fit.ts'
 import { type PausePorts, Pauses } from './pauses.ts'
 import { Reclaimer, type ReclaimerPorts } from './reclaimer.ts'
+import { RESULTS_SHARE, ResultFloors, type Space } from './result-floors.ts'
 
 export type FullDisksPorts = Omit<ReclaimerPorts, 'replicas'> &
   Pick<PausePorts, 'logger' | 'sender' | 'pauseAfterMs'> & {
@@ -37,8 +38,6 @@ const EQUAL_SHARE = 1 / 16
 const EQUAL_BYTES = 1024 * MiB
 /** Commands wait so long for a commit that a full disk holds up. */
 const STALL_MS: Ms = 5_000
-/** Results and steps may take this part of the fixed reserve of a full disk. The rest is for deletions. */
-const RESULTS_SHARE = 1 / 4
 /** Results and steps take at most this part of the reserve between two reviews, since news of free space comes late. */
 const REVIEW_SHARE = 1 / 128
 /** Stands for a disk whose free space is unknown. */
@@ -48,6 +47,7 @@ export class FullDisks {
   readonly #ports: FullDisksPorts
   readonly #pausePorts: PausePorts
   readonly #reclaimer: Reclaimer
+  readonly #floors: ResultFloors
   /** Of the shards that this node leads. */
   readonly #pauses = new Map<ShardId, Pauses>()
   /** Since when a full disk has held up the entry after `commit`. Monotonic. */
@@ -57,6 +57,7 @@ export class FullDisks {
   constructor(ports: FullDisksPorts) {
     this.#ports = ports
     this.#reclaimer = new Reclaimer(ports)
+    this.#floors = new ResultFloors(ports.reserveBytes)
     this.#pausePorts = {
       ...ports,
       headroomBytes: Math.min(ports.reserveBytes, AMPLE_BYTES_MIN) / 4,
@@ -78,6 +79,7 @@ export class FullDisks {
     this.#reclaimer.reconcile(now)
     if (now < this.#reviewAt) return
     this.#reviewAt = now + REVIEW_MS
+    this.#floors.review(this.#spaces(), now)
     for (const [shard, { term }] of this.#pauses) {
       const raft = replicas.get(shard)?.raft
       if (raft?.role !== 'leader' || raft.term !== term) this.#pauses.delete(shard)
@@ -182,13 +184,26 @@ export class FullDisks {
     else this.#stalls.set(replica, { commit, since: now })
   }
 
-  #allow({ shard, voters, requests }: Replica<unknown>): void {
-    const { storage, reports, reserveBytes, self } = this.#ports
-    const roomOf = (node: NodeId): number => {
-      if (node === self) return storage.space.room
-      return this.holdsUp(node, shard) ? (reports.statusOf(node)?.room ?? 0) : 0
+  #spaceOf(node: NodeId): Space | undefined {
+    const { storage, reports, self } = this.#ports
+    return node === self ? storage.space : (reports.statusOf(node) ?? undefined)
+  }
+
+  #spaces(): Map<NodeId, Space> {
+    const spaces = new Map<NodeId, Space>()
+    for (const node of this.#ports.map().nodes.keys()) {
+      const space = this.#spaceOf(node)
+      if (space) spaces.set(node, space)
     }
-    const hasRoom = voters.every(voter => roomOf(nodeOf(voter)) >= -reserveBytes * RESULTS_SHARE)
+    return spaces
+  }
+
+  #allow({ shard, voters, requests }: Replica<unknown>): void {
+    const { reserveBytes, self } = this.#ports
+    const hasRoom = voters.map(nodeOf).every(node => {
+      const space = node === self || this.holdsUp(node, shard) ? this.#spaceOf(node) : undefined
+      return !space || this.#floors.hasRoom(node, space)
+    })
     // Under a tiny reserve, one large result would take hours to pay off.
     const debt = Math.max(Math.min(0, requests.diskAllowance), -reserveBytes * RESULTS_SHARE)
     requests.diskAllowance = debt + (hasRoom ? Math.max(1, reserveBytes * REVIEW_SHARE) : 0)

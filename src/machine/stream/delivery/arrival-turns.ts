@@ -36,6 +36,7 @@ export class ArrivalTurns {
   #left = new Map<number, number>()
   #share = 1
   #rowsSeen = 0
+  #passes = 0
   /** A command may be lost or cut short, so these are named again until they have arrived. */
   #named: Named[] = []
 
@@ -46,7 +47,7 @@ export class ArrivalTurns {
     else this.#left.set(mark, 0)
   }
 
-  /** @param earliest the first due ends, which fill what the turns leave @returns as many, each tenant's in order */
+  /** @param earliest the first due ends, which fill what the turns leave @returns each tenant's in order */
   choose(byTime: Rows, now: Ms, earliest: readonly StreamId[]): StreamId[] {
     const count = earliest.length
     this.#named = this.#named.filter(({ at, id }) =>
@@ -56,7 +57,10 @@ export class ArrivalTurns {
     this.#goOn(byTime, now, count)
     const ids = this.#named.map(({ id }) => id)
     const known = new Set(ids.map(formatId))
-    return [...ids, ...earliest.filter(id => !known.has(formatId(id)))].slice(0, count)
+    // A long first pass takes small steps, so that the tenants behind a flood are found at once.
+    const isSearch = this.#passes === 1 && this.#rowsSeen >= arrivalLimits.stepRows
+    const all = [...ids, ...earliest.filter(id => !known.has(formatId(id)))]
+    return all.slice(0, isSearch ? Math.min(count, ids.length || 1) : count)
   }
 
   /** The tenants share as many arrivals as the steps of the last pass had room for. */
@@ -65,6 +69,7 @@ export class ArrivalTurns {
     this.#share = Math.ceil((steps * count) / (this.#left.size || 1)) || 1
     this.#next = { at: 0, id: MIN_ID }
     this.#left = new Map()
+    this.#passes += 1
     this.#rowsSeen = 0
   }
 

@@ -34,6 +34,15 @@ for (const big of ['big', '""'])
     assert.equal(arrivalsUntil(q, 'small'), STEP)
   })
 
+test('a flood that takes several steps to search does not begin to arrive before the others', t => {
+  t.after(useSmallWindows({ jobs: 1_000, crowd: 1_000 }))
+  const q = new TenantQueue().define()
+  q.flood('big', FLOOD, 'DELAY 1000')
+  q.add('small', 'data 0', 'DELAY 1001')
+  assert.ok(arrivalsUntil(q, 'small') <= FLOOD / 1_000 + 1)
+  assert.equal(q.drain().length, FLOOD + 1)
+})
+
 test('a schedule keeps its turn in each occurrence', () => {
   const q = new TenantQueue().define()
   q.add('small', 'data 0', 'EVERY tick 2000')
