@@ -13,13 +13,12 @@ const NAME = 'SLOTCAST.STALL'
 /** A lease that would end after `from` lasts at least until `until`. Both are Unix ms. */
 export type Stall = { readonly from: Ms; readonly until: Ms }
 
-/** The entry that goes before the payload `next`. @param stall in ms from the time of that payload */
+/** The entry that goes before the payload `next`, and has its time. */
 export function stallEntry(next: Buffer, stall: Stall): Buffer {
-  const now = payloadNow(next)
-  const times = [stall.from, stall.until].map(ms => String(Math.max(0, Math.round(now + ms))))
+  const times = [stall.from, stall.until].map(ms => String(Math.max(0, Math.round(ms))))
   const { buffer, start, end } = Argv.from([NAME, ...times])
   const payload = Buffer.allocUnsafeSlow(PAYLOAD_HEADER_BYTES + end - start)
-  writePayloadHeader(payload, now, 1, 0, payloadLevel(next))
+  writePayloadHeader(payload, payloadNow(next), 1, 0, payloadLevel(next))
   buffer.copy(payload, PAYLOAD_HEADER_BYTES, start, end)
   return payload
 }

@@ -20,7 +20,7 @@ type Log = { applied(): Index; end(): Index }
 
 /** Its times are monotonic. */
 export class StallWatch {
-  readonly #clock: Pick<Clock, 'monotonic'>
+  readonly #clock: Pick<Clock, 'monotonic' | 'now'>
   readonly #log: Log
   readonly #limitMs: Ms
   #lookedAt = Number.POSITIVE_INFINITY
@@ -33,7 +33,7 @@ export class StallWatch {
   #recent: Stall[] = []
   #toldUntil = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Pick<Clock, 'monotonic'>, log: Log, electionMs: Ms) {
+  constructor(clock: Pick<Clock, 'monotonic' | 'now'>, log: Log, electionMs: Ms) {
     this.#clock = clock
     this.#log = log
     this.#limitMs = STALLED_AFTER * electionMs
@@ -69,9 +69,10 @@ export class StallWatch {
     const until = this.#recent.reduce((most, each) => Math.max(most, each.until), 0)
     const isNews = until > now && until >= this.#toldUntil + NEWS_MS
     if (!isNews || payloadLevel(payload) < STALL_LEVEL) return propose([payload])
-    const from = (this.#recent[0] as Stall).from
-    if (!propose([stallEntry(payload, { from: from - now, until: until - now }), payload]))
-      return false
+    // The payload may have been sealed before the stall, so its time is not the present one.
+    const offset = this.#clock.now() - now
+    const stall = { from: (this.#recent[0] as Stall).from + offset, until: until + offset }
+    if (!propose([stallEntry(payload, stall), payload])) return false
     this.#toldUntil = until
     return true
   }
