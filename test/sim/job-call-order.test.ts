@@ -116,6 +116,20 @@ test('a recap names the winner of a race, and the node goes on from what the lib
   assert.deepEqual(library.answers, ['z park'])
 })
 
+test('a sleep that is over by now leaves the recorded winner its time, also after a recap', () => {
+  const { site, library } = begin('recapped branch')
+  const sleep = { name: 'z', kind: 'sleep', ms: 1_000 }
+  library.ask([sleep, ...steps('first')], 20)
+  library.ask(result('first'), 20)
+  library.ask(steps('winner'), 20)
+  assert.deepEqual(library.ask(result('winner'), 400), ['winner value', 'z park'])
+  library.end()
+  site.pass(1_000)
+  library.recap()
+  assert.deepEqual(library.ask([{ ...sleep, previous: 'first', recapped: ['first'] }], 50), [])
+  assert.deepEqual(library.ask(steps('winner')), ['winner value', 'z empty'])
+})
+
 test('a recap leaves out a cell whose predecessor runs again, and a signal that no run has seen', () => {
   const { site, library } = begin('recap with gaps')
   library.ask(steps('first'))

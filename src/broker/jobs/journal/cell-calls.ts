@@ -103,6 +103,8 @@ export class CellCalls {
     stream.cells.addRecap(end =>
       recap.read(name, cells => {
         recap.isBusy = false
+        // The node may read no complete cell itself, and must still know that recorded calls are to come.
+        uses.branches?.order.noteRead(false, recap.storedCount)
         answer(cells)
         end()
       }),

@@ -60,6 +60,8 @@ function answerOf({
 export class Recap {
   /** A request is being served. A library has one at a time. */
   isBusy = false
+  /** How many cells the journal has, passed or not. Null: no reply has told that. */
+  storedCount: number | null = null
   readonly #commands: JobCommands
   readonly #job: readonly Word[]
   /** The cells that the library has not used, oldest first. */
@@ -84,7 +86,8 @@ export class Recap {
 
   #ask(words: readonly string[], take: (cells: RecapCell[] | null, next: number) => void): void {
     this.#commands.persist(['XJOB', 'RECAP', ...this.#job, ...words], (reply: Reply) => {
-      const [next, packed] = itemsOf(reply)
+      const [next, packed, count] = itemsOf(reply)
+      if (count !== undefined) this.storedCount = numberIn(count)
       take(reply.kind === 'array' ? readRecapCells(bytesIn(packed)) : null, numberIn(next))
     })
   }

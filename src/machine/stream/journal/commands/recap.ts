@@ -3,7 +3,8 @@
 //   XJOB RECAP key worker entry delivery cursor        newest first, with short contents. The first cursor is 0
 //   XJOB RECAP key worker entry delivery 0 name ...    these cells with their contents, as far as they fit
 //
-// The reply is the next cursor and the cells (recap-format.ts). It is null if the job has no recap.
+// The reply is the next cursor, the cells (recap-format.ts), and how many the journal has. It is null if the job has no
+// recap.
 
 import type { Argv } from '../../../../base/argv.ts'
 import { Writer } from '../../../../base/bytes.ts'
@@ -129,7 +130,8 @@ function readRecap(state: Keyspace, asked: Asked, at: ApplyContext): Reply {
   const next =
     names.length === 0 ? writeList(journal, table, cursor) : writeNamed(journal, table, names)
   at.room.item(writer.length)
-  return next === null ? NULL : array([integer(next), bulk(writer.take())])
+  if (next === null) return NULL
+  return array([integer(next), bulk(writer.take()), integer(journal.row.cellCount)])
 }
 
 export const recapCommand: CommandSpec = command<Asked>('xjob|recap', {
