@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { STALL_LEVEL } from '../../src/base/level.ts'
 import { done } from './job-callers.ts'
 import { jobOf, Site } from './job-site.ts'
+import { RedisClient } from './redis-client.ts'
 
 const LEASE_MS = 2_000
 const OPEN = {
@@ -99,6 +100,7 @@ test('a replica that starts from a snapshot knows the last stall', () => {
   const { machine } = site.leaders[0]
   assert.equal(site.cluster.map.level >= STALL_LEVEL && machine.election.stall !== undefined, true)
   const [follower] = site.followers()
+  assert.equal(new RedisClient(site, follower).ask('SAVE'), 'OK')
   site.cluster.stopGracefully(follower)
   site.until('it has stopped', () => !site.cluster.machine(follower).up)
   site.cluster.start(follower)
