@@ -83,7 +83,14 @@ const pubsub = fc
   .map(publications =>
     publications.length === 0
       ? Buffer.alloc(0)
-      : Buffer.from(PubSub.encode({ subscriptions: undefined, publications, ask: false }).finish()),
+      : Buffer.from(
+          PubSub.encode({
+            subscriptions: undefined,
+            publications,
+            ask: false,
+            confirmed: 0n,
+          }).finish(),
+        ),
   )
 const envelope: fc.Arbitrary<Required<Envelope>> = fc.record({
   messages: fc.array(fc.record({ shard: small, message }), { maxLength: 4 }),
