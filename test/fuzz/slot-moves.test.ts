@@ -267,10 +267,13 @@ class World {
     if (commands.length === 0) return
     seen.add('alarm')
     shard.apply(commands, shard.machine.ownership.stamp)
+    // An arrival may make its stream, whose origin is a random number.
+    seeds.repeats = true
     this.#model.apply([
       wire(blockEntriesWords(shard.machine.keyspace.shared.blockEntries)),
       ...commands,
     ])
+    seeds.repeats = false
   }
 
   /** A shard's alarms miss nothing in its slots, also in those that it has imported. */

@@ -206,8 +206,8 @@ test('fsync-eio-then-ok: a node whose fsync failed stops, and comes back with wh
     const machine = cluster.machine(node)
     const { lives } = machine
     machine.diskTroubled = true
-    machine.disk.faults.fails = operation => {
-      if (operation !== 'sync') return false
+    machine.disk.faults.fails = (operation, path) => {
+      if (operation !== 'sync' || !path.endsWith('.wal')) return false
       machine.disk.faults.fails = null
       return true
     }

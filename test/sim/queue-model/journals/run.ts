@@ -29,13 +29,15 @@ const ROUND_JOBS_MAX = 2
 /** The drain gives up after so many rounds in which no handler has got further. */
 const IDLE_ROUNDS_MAX = 8
 const DRAIN_ROUNDS_MAX = 200
+/** One in so many seeds restores a single queue, since chance may leave that out of a short range. */
+const ONE_QUEUE_EVERY = 25
 
 type Seen = { readonly flow: Flow; readonly name: string; readonly job: JobInfo }
 
 export function runJournals(seed: number, options: RunOptions = {}): RunResult {
   const name = `journals ${seed}`
   return perform({ name, seed, prng: new Prng(name), names: QUEUES }, options, stage =>
-    new JournalRun(stage).play(),
+    new JournalRun(stage).play(seed % ONE_QUEUE_EVERY === 0),
   )
 }
 
@@ -53,14 +55,14 @@ class JournalRun {
     this.#mover = new SlotMover(scenario.cluster, timeline, prng.fork('mover'), this.#services.keys)
   }
 
-  play(): void {
+  play(restoresOne: boolean): void {
     const [stage, services] = [this.#stage, this.#services]
     for (const queue of QUEUES) services.setUp(queue)
     stage.awaitAnswers()
     this.#round()
-    const backup = stage.prng.chance(0.25) ? this.#backUp() : null
+    const backup = stage.prng.chance(0.25) || restoresOne ? this.#backUp() : null
     this.#round()
-    if (backup !== null) this.#restore(backup)
+    if (backup !== null) this.#restore(backup, restoresOne)
     for (let left = stage.prng.between(1, 2); left > 0; left -= 1) this.#round()
     this.#audit()
     this.#drain()
@@ -174,10 +176,10 @@ class JournalRun {
   }
 
   /** Deletes queues and restores them. If these are all, the rules go on as if nothing had happened since the backup. */
-  #restore(backup: Backup): void {
+  #restore(backup: Backup, isOfOne: boolean): void {
     const [stage, services, history] = [this.#stage, this.#services, this.#history]
     const { prng, timeline } = stage
-    const queues = prng.chance(0.6) ? QUEUES : [prng.pick(QUEUES)]
+    const queues = prng.chance(0.6) && !isOfOne ? QUEUES : [prng.pick(QUEUES)]
     this.#halt()
     this.#judge()
     for (const queue of queues) services.call(queue, 'delete', {})
