@@ -18,7 +18,7 @@ const NEWS_MS: Ms = 250
 /** Commands that wait to be proposed count as one more entry. */
 type Log = { applied(): Index; end(): Index }
 
-/** Its times are monotonic. */
+/** The watch keeps monotonic times, and tells the replicas Unix times. */
 export class StallWatch {
   readonly #clock: Pick<Clock, 'monotonic' | 'now'>
   readonly #log: Log

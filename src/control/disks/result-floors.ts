@@ -7,11 +7,11 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { DiskStatus } from '../../base/node-status.ts'
 import type { Ms, NodeId } from '../../base/types.ts'
 
-/** They may take this part of the fixed reserve. */
+/** Results, steps and children may take this part of the fixed reserve. */
 export const RESULTS_SHARE = 1 / 4
-/** They may also take this part below the room that other writes have left. */
+/** Results, steps and children may also take this part of the reserve below the room that other writes have left. */
 const FURTHER_SHARE = 1 / 8
-/** So long after a disk became full, those writes have all been counted. */
+/** So long after a disk became full, the writes that filled it have all been counted. */
 const SETTLE_MS: Ms = 5_000
 
 export type Space = Pick<DiskStatus, 'room' | 'freeBytes'>

@@ -56,7 +56,7 @@ export class StreamBuilder implements Builder<Stream> {
   takesQueue = false
   /** The same for the tenants of a queue and of its groups. */
   takesTenants = false
-  /** The same for what OWN_KEYS_LEVEL adds to lanes, tenants and ends. */
+  /** Whether a dump may have what OWN_KEYS_LEVEL adds to lanes, tenants and ends. */
   takesOwnKeys = false
   /** A load makes it from the blocks. */
   jobIndex: JobIndex | null = null

@@ -66,7 +66,7 @@ export class Recap {
   readonly #job: readonly Word[]
   /** The cells that the library has not used, oldest first. */
   readonly #unused = new Map<string, RecapCell>()
-  /** Those of them whose answers it has not got. */
+  /** The unused cells whose answers the library has not got. */
   readonly #unsent = new Set<RecapCell>()
   #unusedBytes = 0
 

@@ -127,7 +127,7 @@ export class Ends {
     return ids
   }
 
-  /** The `count` entries that a leader ends next, if more are due and tenants have to take turns. Otherwise null. */
+  /** Up to `count` entries that a leader ends next, if more are due and tenants take turns. Otherwise null. */
   inTurn(time: Ms, count: number): StreamId[] | null {
     const earliest = this.#ofTenants === 0 ? [] : this.until(time, count + 1)
     this.#turns = earliest.length > count ? (this.#turns ?? new ArrivalTurns()) : null

@@ -11,7 +11,7 @@ export type Election = {
   readonly term: Term
   /** Time of the first entry of that term, Unix ms. */
   readonly at: Ms
-  /** The last one of that term, if any. */
+  /** The last stall of that term, if any. */
   readonly stall?: Stall | undefined
 }
 
